@@ -13,7 +13,7 @@ use skep_protocol::{Command, EnvelopeBody, Intent, PurgeIntent, ScaleIntent};
 
 use crate::leader::Leadership;
 use crate::replica::{Queued, Replica};
-use crate::{Consensus, Effects, Refusal, ReplicaError};
+use crate::{Consensus, DryRun, Effects, Refusal, ReplicaError};
 
 /// What a leader's state says about growth, including the batches in flight.
 #[derive(Debug, Default, Clone, Copy)]
@@ -21,11 +21,19 @@ pub(crate) struct Grown {
     /// The partition count, if the state has one.
     count: Option<u32>,
     is_awaiting: bool,
+    /// Whether it awaits partition 1's first command, which is the announcement.
+    is_unannounced: bool,
 }
 
 impl Grown {
     pub const fn is_unannounced(self) -> bool {
-        self.is_awaiting && self.count.is_none()
+        self.is_unannounced
+    }
+
+    /// Whether the evaluation of an input may have changed this.
+    pub fn depends_on(self, input: &Input) -> bool {
+        self.is_awaiting
+            || matches!(input.command(), Some(it) if matches!(it.intent, Intent::Scale(_)))
     }
 
     /// Whether the partition must not evaluate this yet.
@@ -41,10 +49,13 @@ impl Grown {
                 _ => false,
             },
             // These two are asked of every partition, about its instances and channels.
-            Queued::DryRun(dry_run) => !matches!(
-                dry_run.command.intent,
-                Intent::Signal(_) | Intent::CommandDistribution(_)
-            ),
+            Queued::DryRun(DryRun { command, .. }) => {
+                let is_of_all = matches!(
+                    command.intent,
+                    Intent::Signal(_) | Intent::CommandDistribution(_)
+                );
+                !is_of_all || command.identity_query().is_some()
+            }
         }
     }
 }
@@ -70,9 +81,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     }
 
     pub(crate) fn read_growth(&mut self) -> Result<(), ReplicaError> {
+        let is_awaiting = growth::is_awaiting(&self.overlay)?;
         self.grown = Grown {
             count: growth::partition_count(&self.overlay)?,
-            is_awaiting: growth::is_awaiting(&self.overlay)?,
+            is_awaiting,
+            is_unannounced: is_awaiting && growth::is_unannounced(&self.overlay)?,
         };
         Ok(())
     }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use skep_engine::tables::clock::{self, Setting};
 use skep_engine::tables::{checkpoint, due_time};
 use skep_engine::{Context, Engine, Failed, Failure, Input, Outcome, Subject};
-use skep_protocol::{BatchHeader, CheckpointId, Intent, Position, RequestId, WriteOp};
+use skep_protocol::{BatchHeader, CheckpointId, Position, RequestId, WriteOp};
 use skep_state::{Layer, LimitExceeded, Op, Transaction};
 use tracing::{error, warn};
 
@@ -445,7 +445,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.account(&input, &mut outcome, took);
         self.charge(&input, &outcome, begun, elapsed);
         self.overlay.absorb(writes);
-        if matches!(input.command(), Some(it) if matches!(it.intent, Intent::Scale(_))) {
+        if self.grown.depends_on(&input) {
             self.read_growth()?;
         }
         if outcome.purges {

@@ -11,8 +11,8 @@ mod events;
 use skep_protocol::routing::{DEPLOYMENT_PARTITION, message_partition};
 use skep_protocol::values::Scale;
 use skep_protocol::{
-    CheckpointId, Command, Feature, Growth, Intent, Key, MessageIntent, PartitionId, RecordValue,
-    Rejection, RejectionType, ScaleIntent,
+    CheckpointId, Command, Feature, Growth, Intent, Key, MessageIntent, PartitionId, Position,
+    RecordValue, Rejection, RejectionType, ScaleIntent,
 };
 
 use crate::behaviours::{distribution, growth as steps};
@@ -173,28 +173,40 @@ fn begin(p: &mut Processing, partition_count: u32) -> Result<Progress> {
     Ok(progress)
 }
 
-fn announced(p: &mut Processing, value: &Scale) -> Result<()> {
+/// Stores the count of a command from partition 1, if it is news. Returns the position of the event.
+fn learn(p: &mut Processing, value: &Scale) -> Result<Option<Position>> {
     let growth = Growth {
         partition_count: value.desired_partition_count,
         previous_count: value.previous_partition_count,
     };
-    if growth::partition_count(p.txn)? < Some(growth.partition_count) {
-        raise_count(p, growth);
-        let position = p.event(Key::NONE, ScaleIntent::Announced, steps::value(p)?);
-        if p.config.partition.0 > growth.previous_count {
-            growth::await_piece(p.txn, &[]);
-            let inherited = Checkpoint {
-                id: CheckpointId(value.checkpoint_id),
-                generation: value.generation,
-                position,
-            };
-            inherit(p, inherited)?;
-        }
+    if growth::partition_count(p.txn)? >= Some(growth.partition_count) {
+        return Ok(None);
     }
-    match growth::is_awaiting(p.txn)? {
-        true => Ok(()),
-        false => steps::report(p),
+    raise_count(p, growth);
+    if p.config.partition.0 > growth.previous_count {
+        growth::await_piece(p.txn, &[]);
     }
+    Ok(Some(p.event(
+        Key::NONE,
+        ScaleIntent::Announced,
+        steps::value(p)?,
+    )))
+}
+
+fn announced(p: &mut Processing, value: &Scale) -> Result<()> {
+    let learned = learn(p, value)?;
+    if !growth::is_awaiting(p.txn)? {
+        return steps::report(p);
+    }
+    let Some(position) = learned else {
+        return Ok(());
+    };
+    let inherited = Checkpoint {
+        id: CheckpointId(value.checkpoint_id),
+        generation: value.generation,
+        position,
+    };
+    inherit(p, inherited)
 }
 
 /// Takes over a checkpoint from before the growth without a backup: this partition is no part of it.
@@ -227,7 +239,9 @@ fn send_piece(p: &mut Processing, request: &Scale) -> Result<()> {
 }
 
 fn store_piece(p: &mut Processing, piece: &Scale) -> Result<()> {
-    // It answers a repeated request.
+    // A partition that has lost its state has lost the announcement too.
+    learn(p, piece)?;
+    // Another piece answers a repeated request.
     if growth::awaited_piece(p.txn)?.as_ref() != Some(&piece.from) {
         return Ok(());
     }

@@ -6,10 +6,11 @@
 //!   that completes the copy.
 
 use prost::Message;
+use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{GROWTH_KEY, Growth};
 use skep_state::{Read, StateError, TableKey, Txn};
 
-use super::{corrupt, delete, prefix, put, read};
+use super::{channels, corrupt, delete, prefix, put, read};
 
 const _: () = assert!(GROWTH_KEY[0] == prefix::GROWTH);
 
@@ -42,6 +43,15 @@ pub fn partition_count(state: &dyn Read) -> Result<Option<u32>, StateError> {
 /// If the state cannot be read.
 pub fn is_awaiting(state: &dyn Read) -> Result<bool, StateError> {
     Ok(state.peek(&AWAITING_KEY)?.is_some())
+}
+
+/// Whether nothing has come from partition 1. Its first command to an added partition announces the
+/// growth; after a loss, the channel goes on behind that.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn is_unannounced(state: &dyn Read) -> Result<bool, StateError> {
+    Ok(channels::get(state, DEPLOYMENT_PARTITION)?.taken == 0)
 }
 
 /// The keys and values that mark an empty state as awaiting its global state. A restore writes them

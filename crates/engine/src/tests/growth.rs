@@ -293,10 +293,13 @@ fn global_changes_at_any_point_of_the_copy_arrive_once() {
     let mut held_back = 0;
     for point in 0..24 {
         let mut world = furnished(point);
+        // The directory then comes in a second piece.
+        let large = file("a.txt", &"x".repeat(PIECE_BYTES_MAX));
+        world.client(1, large).unwrap();
         world.settle();
         let deleted = world.partition(1).keys(ProcessIntent::Created)[1];
         begin(&mut world, 4);
-        for _ in 0..point * 5 {
+        for _ in 0..point * 3 {
             world.step();
         }
         // The draining process leaves partition 1 meanwhile.

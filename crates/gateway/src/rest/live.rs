@@ -137,10 +137,11 @@ async fn follow_all(
     brokers: Arc<dyn Brokers>,
 ) {
     let mut following = FuturesUnordered::new();
+    let initial = sender.borrow().len();
     loop {
         extend(&sender, brokers.topology().partition_count());
         let added = following.len()..sender.borrow().len();
-        following.extend(added.map(|place| follow(place, &sender, &*queries)));
+        following.extend(added.map(|place| follow(place, place >= initial, &sender, &*queries)));
         tokio::select! {
             _ = following.next() => return,
             () = sleep(CHANGES_PAUSE) => continue,
@@ -155,11 +156,16 @@ async fn follow_all(
     }
 }
 
-/// Follows the partition at this place, for ever.
-async fn follow(place: usize, sender: &watch::Sender<Vec<Seen>>, queries: &dyn Queries) {
+/// Follows the partition at this place, for ever. Listeners may have missed changes if it `is_late`.
+async fn follow(
+    place: usize,
+    is_late: bool,
+    sender: &watch::Sender<Vec<Seen>>,
+    queries: &dyn Queries,
+) {
     let partition = PartitionId(place as u32 + 1);
     let (mut since, mut lag) = (None, Lag::default());
-    let mut is_guess = false;
+    let mut is_guess = is_late;
     let mut answered = None;
     loop {
         match ask(queries, partition, since, CHANGES_WAIT).await {

@@ -3,8 +3,9 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
 
-use skep_gateway::{BrokerError, Role};
+use skep_gateway::{BrokerError, GatewayConfig, Role};
 use skep_protocol::{
     ClusterVariableIntent, Key, PartitionId, ProcessInstanceCreationIntent, Rejection,
     RejectionType, ScaleIntent, values,
@@ -52,7 +53,11 @@ async fn a_change_that_is_held_back_is_sent_again() {
             _ => echo(command),
         }
     });
-    let rest = Rest::start(brokers).await;
+    let config = GatewayConfig {
+        request_timeout: Duration::from_secs(60),
+        ..GatewayConfig::default()
+    };
+    let rest = Rest::start_with(brokers, config).await;
     let body = r#"{"name":"a","value":1}"#;
     let answer = rest
         .call("POST", "/v2/cluster-variables/global", body)

@@ -3,8 +3,8 @@
 use skep_engine::tables::{checkpoint, growth};
 use skep_partition::{DryRun, Event, Refusal};
 use skep_protocol::{
-    CheckpointId, CheckpointIntent, Command, FeatureLevel, Growth, Key, LogEntry, PartitionId,
-    ScaleIntent, values,
+    CheckpointId, CheckpointIntent, Command, EnvelopeBody, FeatureLevel, Growth, Key, LogEntry,
+    PartitionId, ScaleIntent, values,
 };
 
 use crate::support::Place;
@@ -145,6 +145,8 @@ fn cuts_reach_the_partitions_that_the_state_counts() {
     let mut cuts = first.log.iter().filter_map(|it| LogEntry::cut(it).unwrap());
     let latest = cuts.next_back().unwrap().id;
     let sent = first.take_sent();
-    let mut told = sent.iter().filter(|(_, it)| it.channel.is_none());
+    let mut told = sent
+        .iter()
+        .filter(|(_, it)| it.body == EnvelopeBody::Acknowledgement { number: 0 });
     assert!(told.any(|(target, it)| *target == PartitionId(2) && it.cut == latest));
 }
