@@ -150,3 +150,13 @@ fn cuts_reach_the_partitions_that_the_state_counts() {
         .filter(|(_, it)| it.body == EnvelopeBody::Acknowledgement { number: 0 });
     assert!(told.any(|(target, it)| *target == PartitionId(2) && it.cut == latest));
 }
+
+#[cfg(feature = "testkit")]
+#[test]
+fn planted_stale_routing_serves_without_global_state() {
+    let mut added = leader(2, &[]);
+    added.replica.testkit().faults.stale_routing = true;
+    let rejection = added.try_create("").unwrap_err();
+    let expected = skep_protocol::RejectionType::NotFound;
+    assert_eq!(rejection.rejection_type, expected);
+}
