@@ -6,8 +6,6 @@ pub(crate) mod identity;
 pub(crate) mod lineage;
 mod moves;
 mod positions;
-#[cfg(test)]
-mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -221,6 +219,17 @@ impl Exporters {
         opened: &Inspection<'_>,
     ) -> Result<(), StartError> {
         let begin = progress(opened.bookkeeping, opened.log_id);
+        self.start_at(partition, data, subscribed, others, begin)
+    }
+
+    pub(crate) fn start_at(
+        &self,
+        partition: PartitionId,
+        data: &DataDir,
+        subscribed: Subscribed,
+        others: &Arc<dyn OtherReplicas>,
+        begin: Progress,
+    ) -> Result<(), StartError> {
         let Some((_, log)) = subscribed.0.first() else {
             return Ok(());
         };

@@ -14,8 +14,6 @@ mod feeding;
 pub mod pins;
 mod searchers;
 mod shown;
-#[cfg(test)]
-mod tests;
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -8,5 +8,7 @@ pub mod exporters;
 pub mod index;
 mod log_share;
 pub mod rows;
+#[cfg(test)]
+mod tests;
 
 pub use error::StartError;

@@ -429,10 +429,11 @@ fn snapshot_of_exported_records_needs_no_other_replica() {
     let (place, log) = (Place::new(), Log::default());
     let mut worker = place.worker(&log, NOTHING);
     log.epoch();
-    log.batch(2);
+    log.batch(1);
+    log.batch(1);
     worker.status().hear(log.progress());
     log.epoch();
-    log.compact(3);
+    log.compact(4);
     worker.status().log_begins_after(log.progress());
     worker.adopt().unwrap();
     log.batch(2);

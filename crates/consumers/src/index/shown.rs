@@ -51,7 +51,7 @@ impl Shown {
     }
 
     /// The log entry after those that it has written.
-    pub(super) fn released(&self) -> Option<skep_protocol::Index> {
+    pub(crate) fn released(&self) -> Option<skep_protocol::Index> {
         let shown = lock(&self.index);
         shown.as_ref().map(|(_, status)| status.released())
     }

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
-use skep_gateway::import_documents;
+use skep_gateway::{finish_document_import, import_documents};
 use skep_protocol::{DocumentIntent, FeatureLevel};
 use tempfile::{TempDir, tempdir};
 
@@ -79,6 +80,27 @@ async fn same_id_in_two_directories_loses_nothing() {
     cluster.lock().time = i64::MAX;
     assert_eq!(cluster.lock().entries(), 9);
     assert_eq!(content(&other, "b").await, "same");
+}
+
+#[tokio::test]
+async fn finished_import_leaves_nothing_to_the_directory() {
+    let cluster = Cluster::new(FeatureLevel::V2);
+    let (_own, directory) = gateway(&cluster, &[("a", "1"), ("b", "2")]).await;
+    cluster.lock().level = FeatureLevel::V3;
+    let finish = || {
+        let brokers = Arc::new(cluster.clone());
+        finish_document_import(directory.path(), brokers, Duration::from_secs(60))
+    };
+    let damaged = directory.path().join("c.document");
+    std::fs::write(&damaged, "{").unwrap();
+    let refusal = finish().await.unwrap_err();
+    assert!(refusal.contains("move them out"), "{refusal}");
+    std::fs::remove_file(damaged).unwrap();
+    assert_eq!(finish().await, Ok(()));
+    let other = cluster.serve(with_directory(None)).await;
+    for (id, text) in [("a", "1"), ("b", "2")] {
+        assert_eq!(content(&other, id).await, text);
+    }
 }
 
 #[tokio::test]
