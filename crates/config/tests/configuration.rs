@@ -605,6 +605,7 @@ fn several_brokers_need_a_common_directory_for_documents() {
         ("ZEEBE_BROKER_CLUSTER_INITIALCONTACTPOINTS", "127.0.0.1:1"),
     ];
     assert_eq!(of(&two), None);
+    assert_eq!(of(&[two[1], ("ZEEBE_BROKER_CLUSTER_NODEID", "1")]), None);
     let shared = ("ZEEBE_BROKER_DOCUMENTS_DIRECTORY", "/shared");
     assert_eq!(of(&[two[0], two[1], shared]), Some("/shared".into()));
 }

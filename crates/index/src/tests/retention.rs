@@ -206,8 +206,11 @@ fn retention_rules_apply_to_whole_call_trees() {
 fn the_size_limit_spares_calls_of_running_instances() {
     let mut settings = Settings::default();
     settings.retention.age = Duration::from_hours(1_000_000);
-    settings.retention.bytes = 90_000;
+    let bytes_max = std::sync::Arc::new(std::sync::atomic::AtomicU64::new(u64::MAX));
+    settings.bytes_max = Some(bytes_max.clone());
     let (_directory, mut storage) = new(settings);
+    // The broker gets more replicas while the index is open.
+    bytes_max.store(90_000, std::sync::atomic::Ordering::Relaxed);
     run(&mut storage, 6_000);
     call(&mut storage, (1..5_900).map(|n| (n, 0)));
     while expire(&storage.shared, 0).unwrap() {}
