@@ -1,35 +1,70 @@
-//! The configured distribution of replicas, and returning each leadership to its preferred broker.
+//! The state of the cluster, and returning each leadership to its preferred broker.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::State;
 use axum::response::Response;
-use serde_json::json;
+use skep_admin::exporters::Directives;
+use skep_admin::scaling::ClusterState;
 use skep_admin::{
-    Admin, GetCluster, GetClusterRecord, GetExporterDirectives, GetPurgeStatus, Rebalance,
+    Admin, GetCluster, GetClusterRecord, GetClusterState, GetExporterDirectives, GetPurgeStatus,
+    Rebalance, Reply, RequestError,
 };
 
+use crate::changes::Changes;
 use crate::responses::{no_content, ok};
-use crate::{exporters, purge};
+use crate::views::{self, ClusterView};
 
-/// `GET /actuator/cluster`: the members of the cluster. They do not change while it runs, so the
-/// version is always 1.
+/// `GET /actuator/cluster`.
 pub async fn cluster(State(admin): State<Arc<dyn Admin>>) -> Response {
-    let brokers = admin.call(GetCluster {}).await;
-    // The members are known even while a partition has no leader.
-    let purges = admin.call(GetPurgeStatus {}).await.unwrap_or_default();
-    let directives = admin
+    ok(async { describe(&*admin, state(&*admin).await?).await }.await)
+}
+
+/// The layout and its changes; `None` from an earlier release or a standby, which make no changes.
+pub async fn state(admin: &dyn Admin) -> Reply<Option<ClusterState>> {
+    match admin.call(GetClusterState {}).await {
+        Err(RequestError::Unsupported | RequestError::Conflict(_)) => Ok(None),
+        state => state.map(Some),
+    }
+}
+
+/// The directives for exporters, if the broker has any to tell.
+pub async fn directives(admin: &dyn Admin) -> Directives {
+    admin
         .call(GetExporterDirectives {})
         .await
-        .unwrap_or_default();
-    ok(brokers.map(|brokers| {
-        let brokers = exporters::topology(&brokers, &directives);
-        let mut cluster = json!({"version": 1, "brokers": brokers});
-        for (name, change) in purge::recent(purges, &directives) {
-            cluster[name] = change;
-        }
-        cluster
-    }))
+        .unwrap_or_default()
+}
+
+/// A state with the exporters, and with the changes of all kinds.
+pub async fn describe(admin: &dyn Admin, state: Option<ClusterState>) -> Reply<ClusterView> {
+    let directives = &directives(admin).await;
+    let view = match &state {
+        Some(state) => views::cluster(state, directives),
+        None => ClusterView {
+            version: 1,
+            brokers: views::topology(
+                admin.call(GetCluster {}).await?,
+                &BTreeMap::new(),
+                directives,
+            ),
+            ..ClusterView::default()
+        },
+    };
+    // The members are known even while a partition has no leader.
+    let purges = admin.call(GetPurgeStatus {}).await.unwrap_or_default();
+    let changes = Changes {
+        state: &state.unwrap_or_default(),
+        directives,
+        purges: purges.unwrap_or_default(),
+    };
+    let pending_change = changes.running().next();
+    Ok(ClusterView {
+        last_change: changes.last(),
+        pending_change,
+        ..view
+    })
 }
 
 /// `GET /actuator/cluster/record`: a broker's copy of the cluster record.

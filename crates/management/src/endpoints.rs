@@ -3,14 +3,15 @@
 
 use std::sync::Arc;
 
-use axum::routing::{MethodRouter, delete, get, patch, post};
+use axum::routing::{MethodRouter, any, delete, get, patch, post};
 use serde::{Deserialize, Serialize};
 use skep_admin::Admin;
 
 use crate::permissions::Rule;
 use crate::responses::nothing;
 use crate::{
-    backups, clock, cluster, exporters, exporting, health, in_place, members, purge, standby,
+    backups, changes, clock, cluster, exporters, exporting, health, in_place, members, purge,
+    scaling, standby,
 };
 
 /// An endpoint, which operators expose or not.
@@ -31,7 +32,7 @@ pub enum Endpoint {
     Exporters,
     /// Returning leaderships to the preferred brokers.
     Rebalance,
-    /// Configured distribution of partitions.
+    /// The layout of the cluster, and its changes.
     Cluster,
     /// Log levels.
     Loggers,
@@ -135,7 +136,7 @@ impl Route {
     /// Whether a path and query belong to it.
     pub fn matches(&self, target: &str) -> bool {
         let path = target.split('?').next().unwrap_or_default();
-        match self.path.rsplit_once("/{") {
+        match self.path.split_once("/{") {
             Some((parent, _)) => path
                 .strip_prefix(parent)
                 .is_some_and(|rest| rest.starts_with('/')),
@@ -304,10 +305,52 @@ pub(crate) const ROUTES: &[Route] = &[
     },
     Route {
         path: "/actuator/cluster",
-        rule: Rule::System,
+        rule: Rule::Scaling,
         endpoint: Some(Endpoint::Cluster),
         forwarded_by: ForwardedBy::Gateways,
-        methods: || get(cluster::cluster),
+        methods: || get(cluster::cluster).patch(scaling::resize),
+    },
+    Route {
+        path: "/actuator/cluster/brokers",
+        rule: Rule::Scaling,
+        endpoint: Some(Endpoint::Cluster),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || post(scaling::set_brokers),
+    },
+    Route {
+        path: "/actuator/cluster/brokers/{id}",
+        rule: Rule::Scaling,
+        endpoint: Some(Endpoint::Cluster),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || post(scaling::change_broker).delete(scaling::change_broker),
+    },
+    Route {
+        path: "/actuator/cluster/brokers/{id}/partitions/{partition}",
+        rule: Rule::Scaling,
+        endpoint: Some(Endpoint::Cluster),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || post(scaling::change_replica).delete(scaling::change_replica),
+    },
+    Route {
+        path: "/actuator/cluster/routing-state",
+        rule: Rule::Scaling,
+        endpoint: Some(Endpoint::Cluster),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || any(scaling::refuse_routing),
+    },
+    Route {
+        path: "/actuator/cluster/partitioning",
+        rule: Rule::Scaling,
+        endpoint: Some(Endpoint::Cluster),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || any(scaling::refuse_zones),
+    },
+    Route {
+        path: "/actuator/cluster/zones/{id}",
+        rule: Rule::Scaling,
+        endpoint: Some(Endpoint::Cluster),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || any(scaling::refuse_zones),
     },
     Route {
         path: "/actuator/cluster/record",
@@ -349,14 +392,14 @@ pub(crate) const ROUTES: &[Route] = &[
         rule: Rule::System,
         endpoint: Some(Endpoint::Cluster),
         forwarded_by: ForwardedBy::Gateways,
-        methods: || get(purge::list),
+        methods: || get(changes::list),
     },
     Route {
         path: "/actuator/cluster/changes/{id}",
-        rule: Rule::System,
+        rule: Rule::Scaling,
         endpoint: Some(Endpoint::Cluster),
         forwarded_by: ForwardedBy::Gateways,
-        methods: || get(purge::show),
+        methods: || get(changes::show).delete(scaling::cancel),
     },
     Route {
         path: "/actuator/rebalance",

@@ -10,15 +10,15 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use skep_admin::exporters::{DesiredState, Directives, ExporterChange};
+use skep_admin::exporters::{DesiredState, ExporterChange};
 use skep_admin::{
-    Admin, ChangeExporter, ClusterBroker, GetCluster, GetExporterDirectives, ListExporters, Reply,
-    RequestError,
+    Admin, ChangeExporter, GetCluster, GetClusterState, GetExporterDirectives, ListExporters,
+    Reply, RequestError,
 };
 
 use crate::admission::read_body;
-use crate::dry_run;
 use crate::responses::{failed, json_response, ok};
+use crate::{dry_run, views};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -129,8 +129,14 @@ async fn execute(admin: &dyn Admin, request: ChangeExporter) -> Reply<Value> {
     };
     let brokers = admin.call(GetCluster {}).await?;
     let mut directives = admin.call(GetExporterDirectives {}).await?;
+    let zones = admin
+        .call(GetClusterState {})
+        .await
+        .unwrap_or_default()
+        .zones;
     let changed = admin.call(request).await?;
-    let (id, current) = (&changed.exporter_id, topology(&brokers, &directives));
+    let id = &changed.exporter_id;
+    let current = views::topology(brokers.clone(), &zones, &directives);
     if let Some(state) = state {
         directives.entry(id.clone()).or_default().state = state;
     }
@@ -143,39 +149,7 @@ async fn execute(admin: &dyn Admin, request: ChangeExporter) -> Reply<Value> {
         "changeId": changed.change_id,
         "currentTopology": current,
         "plannedChanges": Value::from_iter(planned),
-        "expectedTopology": topology(&brokers, &directives),
+        "expectedTopology": views::topology(brokers, &zones, &directives),
         "pendingBrokers": changed.pending_brokers,
     }))
-}
-
-/// The brokers, with the state of the exporters in each partition.
-pub fn topology(brokers: &[ClusterBroker], directives: &Directives) -> Value {
-    let listed = directives
-        .iter()
-        .filter(|(_, one)| one.state != DesiredState::Deleted);
-    let listed = Vec::from_iter(listed.map(|(id, one)| json!({"id": id, "state": one.state})));
-    let mut topology = json!(brokers);
-    for (at, broker) in brokers.iter().enumerate().filter(|_| !listed.is_empty()) {
-        for partition in 0..broker.partitions.len() {
-            topology[at]["partitions"][partition]["config"] =
-                json!({"exporting": {"exporters": listed}});
-        }
-    }
-    topology
-}
-
-/// The latest changes of each exporter by id, in the form of cluster changes.
-pub fn changes(directives: &Directives) -> impl Iterator<Item = (u64, Value)> {
-    let ids = directives
-        .values()
-        .flat_map(|one| [one.change_id, one.last_change_id()]);
-    ids.filter(|id| *id > 0).map(|id| {
-        let at = Timestamp::from_millisecond(id.cast_signed())
-            .unwrap_or_default()
-            .to_string();
-        (
-            id,
-            json!({"id": id, "status": "COMPLETED", "startedAt": at, "completedAt": at}),
-        )
-    })
 }

@@ -11,6 +11,7 @@
 
 mod admission;
 mod backups;
+mod changes;
 mod clock;
 mod cluster;
 mod compatibility;
@@ -29,8 +30,10 @@ mod purge;
 mod remote;
 mod responses;
 mod routes;
+mod scaling;
 mod shapes;
 mod standby;
+pub mod views;
 
 pub use axum::http::HeaderMap;
 pub use endpoints::{Endpoint, Exposure};

@@ -12,6 +12,7 @@ use futures::future::BoxFuture;
 use skep_protocol::access::{Permission, ResourceType};
 
 use crate::routes::guard::refuse;
+use crate::scaling::is_forced;
 
 /// What a route requires.
 #[derive(Debug, Clone, Copy)]
@@ -23,9 +24,22 @@ pub(crate) enum Rule {
     Standby,
     Exporting,
     System,
+    /// As `System`, but a change is never open with authorizations on: it decides which brokers
+    /// receive the data.
+    Scaling,
 }
 
 impl Rule {
+    /// The rule for a request to a route with this rule.
+    pub fn of_request(self, head: &Parts) -> Rule {
+        match self {
+            Rule::Scaling if head.method.is_safe() => Rule::System,
+            // Like the recovery of a quorum, it can lose acknowledged work.
+            Rule::Scaling if is_forced(head.uri.query()) => Rule::Standby,
+            rule => rule,
+        }
+    }
+
     pub fn required(self, method: &Method, from: SocketAddr) -> Required {
         use {Permission as P, ResourceType as R};
         let (resource_type, permission) = match self {
@@ -35,7 +49,7 @@ impl Rule {
             Rule::Restore | Rule::Standby => (R::Backup, P::Restore),
             Rule::Exporting => (R::Exporter, P::Pause),
             Rule::System if method.is_safe() => (R::System, P::Read),
-            Rule::System => (R::System, P::Update),
+            Rule::System | Rule::Scaling => (R::System, P::Update),
         };
         Required {
             resource_type,
@@ -191,6 +205,33 @@ mod tests {
             .contains(&path)
     }
 
+    fn is_scaling(path: &str) -> bool {
+        let below = [
+            "/brokers",
+            "/changes/",
+            "/routing-state",
+            "/partitioning",
+            "/zones",
+        ];
+        let rest = path.strip_prefix("/actuator/cluster");
+        rest.is_some_and(|rest| rest.is_empty() || below.iter().any(|it| rest.starts_with(it)))
+    }
+
+    #[test]
+    fn a_forced_removal_needs_the_permission_of_a_recovery() {
+        for (method, path) in [
+            ("PATCH", "/actuator/cluster"),
+            ("POST", "/actuator/cluster/brokers"),
+        ] {
+            for has_operators in [false, true] {
+                let needed =
+                    |query| verdict(has_operators, true, method, &format!("{path}?{query}"));
+                assert_eq!(needed("dryRun=false&force=true"), "BACKUP `RESTORE`");
+                assert_eq!(needed("force=false"), "SYSTEM `UPDATE`");
+            }
+        }
+    }
+
     #[tokio::test]
     async fn new_cluster_admits_no_change_without_a_permission() {
         for path in ROUTES
@@ -239,7 +280,11 @@ mod tests {
                 );
                 let is_restore =
                     (method != "GET" && path.starts_with("/v2/")) || is_always_checked(path);
-                let expected = if is_restore { "BACKUP `RESTORE`" } else { "" };
+                let expected = match is_restore {
+                    true => "BACKUP `RESTORE`",
+                    false if method != "GET" && is_scaling(path) => "SYSTEM `UPDATE`",
+                    false => "",
+                };
                 assert_eq!(
                     verdict(false, true, method, path),
                     expected,

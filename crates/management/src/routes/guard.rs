@@ -132,7 +132,8 @@ impl RequestFilter for Guard {
             return None;
         }
         let of_loggers = (own == Some(Endpoint::Loggers)).then_some(Rule::System);
-        self.unauthorized(route.map(|route| route.rule).or(of_loggers), head, from)
+        let rule = route.map(|route| route.rule.of_request(head));
+        self.unauthorized(rule.or(of_loggers), head, from)
             .or_else(|| self.restricted(own.or(of_rest)?, head))
     }
 }
@@ -164,7 +165,7 @@ impl Guard {
                 credentials(head).is_some_and(|given| operators.has_user(given))
                     && self.unauthenticated(head, from).is_none()
             }
-            None if matches!(rule, Rule::Standby) => protection.has_mtls,
+            None if matches!(rule, Rule::Standby | Rule::Scaling) => protection.has_mtls,
             // The policy may leave `/actuator` open, but not a restore: it can bring back old rights.
             None => {
                 protection.has_mtls

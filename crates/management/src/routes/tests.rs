@@ -7,7 +7,9 @@ use axum::http::StatusCode;
 use futures::future::BoxFuture;
 use http_body_util::BodyExt;
 use serde_json::{Value, json};
-use skep_admin::{Access, ExportingChange, Reply, RequestError};
+use skep_admin::exporters::Directives;
+use skep_admin::scaling::ClusterState;
+use skep_admin::{Access, ExportingChange, PurgeStatus, Reply, RequestError};
 use skep_backup::{BackupId, BackupState, BackupStatus, PartitionId, PartitionStatus};
 use skep_backup_service::operations::{BackupNode, KnownBackup};
 use tower::ServiceExt;
@@ -27,6 +29,12 @@ struct Fake {
     /// The time at which the clock stands; `None` if nobody may change it.
     clock: Mutex<Option<i64>>,
     generations: Mutex<BTreeMap<u32, u64>>,
+    /// `None` for a release without changes of the layout.
+    cluster: Option<ClusterState>,
+    directives: Directives,
+    purges: Option<PurgeStatus>,
+    /// The requests to change the layout, or to cancel that.
+    changes: Mutex<Vec<skep_admin::Request>>,
     has_earlier_release: bool,
     is_active: bool,
     silent: bool,
@@ -488,12 +496,14 @@ async fn the_members_of_the_cluster_are_listed_as_zeebe_lists_them() {
     );
 }
 
+mod changes;
 mod clients;
 mod loggers;
 mod node;
 mod process;
 mod remote;
 mod reset;
+mod scaling;
 mod schedule;
 mod standby;
 

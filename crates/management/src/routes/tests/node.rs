@@ -191,7 +191,19 @@ impl Fake {
                 log_bytes: 7,
                 ..BrokerReport::default()
             }),
-            Request::GetPurgeStatus(_) => Response::GetPurgeStatus(None),
+            Request::GetPurgeStatus(_) => Response::GetPurgeStatus(self.purges),
+            Request::GetClusterState(_) => Response::GetClusterState(self.cluster()?),
+            Request::ChangeCluster(_) => {
+                let plan = scaling::plan(self.cluster()?.layout);
+                self.changes.lock().unwrap().push(request);
+                Response::ChangeCluster(plan)
+            }
+            Request::CancelClusterChange(_) => {
+                let mut state = self.cluster()?;
+                state.pending.as_mut().unwrap().is_cancelled = true;
+                self.changes.lock().unwrap().push(request);
+                Response::CancelClusterChange(state)
+            }
             Request::GetCluster(_) => Response::GetCluster(vec![ClusterBroker {
                 id: 1,
                 state: "ACTIVE".to_owned(),
@@ -202,7 +214,9 @@ impl Fake {
                 }],
             }]),
             Request::GetPartitions(_) => Response::GetPartitions(Vec::new()),
-            Request::GetExporterDirectives(_) => Response::GetExporterDirectives([].into()),
+            Request::GetExporterDirectives(_) => {
+                Response::GetExporterDirectives(self.directives.clone())
+            }
             Request::Rebalance(_) => Response::Rebalance(()),
             Request::ChangeExporting(it) => {
                 self.exporting.lock().unwrap().push(it.change);
@@ -212,6 +226,10 @@ impl Fake {
             Request::ChangeClock(it) => Response::ChangeClock(self.change_clock(it.change)?),
             other => panic!("{other:?} is not scripted"),
         })
+    }
+
+    fn cluster(&self) -> Reply<ClusterState> {
+        self.cluster.clone().ok_or(RequestError::Unsupported)
     }
 
     fn change_clock(&self, change: ClockChange) -> Reply<i64> {

@@ -143,7 +143,7 @@ async fn standalone_gateway_relays_only_broker_requests() {
 }
 
 async fn check_gateway(is_upgraded: bool) {
-    let fake = Arc::new(Fake::default());
+    let fake = scaling::with(scaling::changing(2));
     let time_limit = Duration::from_secs(60);
     let loggers = || Arc::<FakeLoggers>::default();
     let broker = Api::of_broker(
@@ -165,6 +165,12 @@ async fn check_gateway(is_upgraded: bool) {
         ("GET", "/actuator/backupRuntime/8", ""),
         ("DELETE", "/actuator/backups/7", ""),
         ("GET", "/actuator/cluster", ""),
+        ("PATCH", "/actuator/cluster", "{}"),
+        ("POST", "/actuator/cluster/brokers", "[0]"),
+        ("POST", "/actuator/cluster/brokers/2", ""),
+        ("DELETE", "/actuator/cluster/brokers/0/partitions/1", ""),
+        ("GET", "/actuator/cluster/changes/1000", ""),
+        ("DELETE", "/actuator/cluster/changes/1000", ""),
         ("POST", "/actuator/rebalance", ""),
     ] {
         let ask = |api: Api| async move {
@@ -186,6 +192,9 @@ async fn check_gateway(is_upgraded: bool) {
             ("POST", "/actuator/backups") => &[202],
             ("POST", "/actuator/backups/7") => &[409],
             ("GET", "/actuator/backupRuntime/8") => &[404],
+            ("PATCH", _) => &[202],
+            _ if path.contains("/cluster/brokers") => &[202],
+            _ if path.contains("/cluster/changes") => &[200],
             ("DELETE", _) | ("POST", "/actuator/rebalance") => &[204],
             _ => &[200],
         };
