@@ -70,7 +70,7 @@ pub enum Command {
     Restore(RestoreArguments),
     /// Take, list, show, verify, delete and wait for backups.
     Backup(BackupArguments),
-    /// Show which brokers vote, recover a lost quorum, or accept an empty start.
+    /// Show which brokers vote, scale the cluster, replace a broker, or recover a lost quorum.
     Cluster(ClusterArguments),
     /// Show a standby cluster's lag, promote it, or switch over to it.
     Standby(StandbyArguments),

@@ -1,11 +1,19 @@
 //! `skep cluster`: a client of the management API.
 
+mod arguments;
+mod change;
+mod report;
+mod wait;
+
 use clap::{Args, Subcommand};
 use http::Method;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use skep_admin::members::{ClusterStatus, QuorumRecovery};
+use skep_management::views::ClusterView;
+
+use arguments::{Execution, Removal, Replacement, SCALE_HELP, Target};
 
 use crate::cli::TlsArguments;
 use crate::failure::{Code, Failure};
@@ -34,6 +42,41 @@ pub struct ClusterArguments {
 enum ClusterCommand {
     /// Show the brokers, where they vote, and which can be stopped.
     Status,
+    /// Add or remove brokers and replicas, or add partitions, while the cluster runs.
+    #[command(after_help = SCALE_HELP)]
+    Scale {
+        #[command(flatten)]
+        target: Target,
+        #[command(flatten)]
+        execution: Execution,
+    },
+    /// Replace a broker, which may be dead, with one that has another node id.
+    #[command(after_help = "Example:\n  skep cluster replace 1 --with 3")]
+    Replace {
+        #[command(flatten)]
+        replacement: Replacement,
+        #[command(flatten)]
+        execution: Execution,
+    },
+    /// Remove brokers, and move their replicas to the others.
+    #[command(
+        after_help = "Examples:\n  skep cluster remove 3,4\n  skep cluster remove 1,2 --force"
+    )]
+    Remove {
+        #[command(flatten)]
+        removal: Removal,
+        #[command(flatten)]
+        execution: Execution,
+    },
+    /// Show the running change with its steps and progress, and the recent ones.
+    Changes,
+    /// End the running change early, without undoing its finished steps.
+    Cancel {
+        /// Id of the change [default: the running one]
+        id: Option<u64>,
+        #[command(flatten)]
+        execution: Execution,
+    },
     /// Continue from the best remaining replicas after a quorum has lost its data.
     Recover {
         /// Do not wait for brokers that are not running, although they may have more
@@ -55,10 +98,17 @@ pub async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
         json: arguments.json,
     };
     match arguments.command {
-        ClusterCommand::Status => {
-            let status = cluster.call("cluster/status", None).await?;
-            cluster.print(&status, &describe_status(&status))
+        ClusterCommand::Status => cluster.status().await,
+        ClusterCommand::Scale { target, execution } => cluster.change(target, &execution).await,
+        ClusterCommand::Replace {
+            replacement,
+            execution,
+        } => cluster.change(replacement.into(), &execution).await,
+        ClusterCommand::Remove { removal, execution } => {
+            cluster.change(removal.into(), &execution).await
         }
+        ClusterCommand::Changes => cluster.changes().await,
+        ClusterCommand::Cancel { id, execution } => cluster.cancel(id, &execution).await,
         ClusterCommand::Recover {
             force,
             confirmation,
@@ -74,6 +124,21 @@ struct Cluster {
 }
 
 impl Cluster {
+    async fn status(&self) -> Result<(), Failure> {
+        let status = self.call("cluster/status", None).await?;
+        let (mut result, mut text) = (json!(status), describe_status(&status));
+        // The votes matter most when the cluster is in trouble, so they are shown in any case.
+        match self.call::<ClusterView>("cluster", None).await {
+            Ok(cluster) => {
+                text += &report::notes(&cluster);
+                result["pendingChange"] = json!(cluster.pending_change);
+                result["spareBrokers"] = json!(cluster.spare_brokers);
+            }
+            Err(failure) => eprintln!("note: whether a change is running is unknown: {failure}"),
+        }
+        self.print(&result, &text)
+    }
+
     async fn recover(&self, force: bool, confirmation: &Confirmation) -> Result<(), Failure> {
         let body = |dry_run: bool| Some(json!({"dryRun": dry_run, "force": force}));
         let plan = self.call("cluster/recover", body(true)).await?;
@@ -140,6 +205,15 @@ impl Cluster {
         body: Option<Value>,
     ) -> Result<T, Failure> {
         let method = body.as_ref().map_or(Method::GET, |_| Method::POST);
+        self.send(method, name, body).await
+    }
+
+    async fn send<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        name: &str,
+        body: Option<Value>,
+    ) -> Result<T, Failure> {
         let path = format!("/actuator/{name}");
         let (status, body) = self
             .api
@@ -153,6 +227,9 @@ impl Cluster {
         let body: Value = serde_json::from_slice(&body).unwrap_or_default();
         let reason = match body["message"].as_str() {
             Some(message) if status != 404 => text::line(message),
+            Some(message) if name.starts_with("cluster/changes/") => {
+                return Err(Failure::new(Code::NotFound, text::line(message)));
+            }
             _ => format!(
                 "{path} answered {status}. Check that --management is a management API of this release that exposes this endpoint"
             ),

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use skep_admin::conditions::Condition;
+use skep_admin::layout::BROKERS_MAX;
 use skep_gateway::proto;
 use tonic::metadata::MetadataMap;
 
@@ -98,11 +99,14 @@ fn condition_json((node, condition): (u32, Condition)) -> Value {
 }
 
 fn condition_lines(metadata: &MetadataMap, topology: &proto::TopologyResponse) -> Vec<String> {
-    let missing =
-        (0..topology.cluster_size).filter(|id| topology.brokers.iter().all(|it| it.node_id != *id));
-    let mut lines = Vec::from_iter(missing.map(|id| format!("Broker {id} is not reachable")));
+    // Ids may have gaps, and spare brokers are listed too. So only the conditions can name a
+    // missing member, and this count is a lower bound.
+    let size = topology.cluster_size.unsigned_abs() as usize;
+    let missing = size.saturating_sub(topology.brokers.len());
+    let summary = format!("At least {missing} of {size} brokers cannot be reached");
+    let mut lines = Vec::from_iter((missing > 0).then_some(summary));
     for (node, it) in conditions(metadata) {
-        let place = match node < topology.cluster_size.unsigned_abs() {
+        let place = match node < BROKERS_MAX {
             true => format!("broker {node}"),
             false => "the gateway".to_owned(),
         };
@@ -130,4 +134,48 @@ fn broker_json(broker: &proto::BrokerInfo) -> Value {
         "host": broker.host,
         "partitions": partitions.collect::<Value>(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use skep_admin::conditions::Kind;
+    use tonic::metadata::MetadataValue;
+
+    use super::*;
+
+    fn lines(cluster_size: i32, listed: &[i32], reporters: &[u32]) -> Vec<String> {
+        let broker = |id: &i32| proto::BrokerInfo {
+            node_id: *id,
+            ..Default::default()
+        };
+        let topology = proto::TopologyResponse {
+            cluster_size,
+            brokers: listed.iter().map(broker).collect(),
+            ..Default::default()
+        };
+        let mut metadata = MetadataMap::new();
+        for node in reporters {
+            let condition = &Kind::Membership.each(Some("cause".to_owned()))[0];
+            let json = serde_json::to_vec(&(node, condition)).unwrap();
+            metadata.append_bin("skep-condition-bin", MetadataValue::from_bytes(&json));
+        }
+        condition_lines(&metadata, &topology)
+    }
+
+    #[test]
+    fn gaps_and_spare_brokers_name_no_missing_broker() {
+        assert_eq!(lines(3, &[0, 2, 5], &[]), [""; 0]);
+        assert_eq!(lines(2, &[1, 2, 3], &[]), [""; 0]);
+        assert_eq!(
+            lines(3, &[2, 5], &[]),
+            ["At least 1 of 3 brokers cannot be reached"]
+        );
+    }
+
+    #[test]
+    fn a_broker_with_a_high_id_is_not_taken_for_a_gateway() {
+        let lines = lines(1, &[5], &[5, 1 << 31]);
+        assert!(lines[0].contains(" at broker 5: "), "{lines:?}");
+        assert!(lines[1].contains(" at the gateway: "), "{lines:?}");
+    }
 }
