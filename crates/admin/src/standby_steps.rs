@@ -14,6 +14,9 @@ pub struct Point {
     pub cut: i64,
     /// Its time, in epoch milliseconds.
     pub time_ms: u64,
+    /// The least number of partitions of a cluster that begins here; 0 if it is unknown.
+    #[serde(default)]
+    pub partition_count: u32,
 }
 
 /// A request to one broker. Each may be repeated.

@@ -188,7 +188,8 @@ fn interruption(coverage: &Coverage, archives: &[Option<ArchiveProgress>]) -> Op
     if let Some(gap) = &coverage.gap {
         return Some(gap.to_string());
     }
-    if coverage.reached.len() < archives.len() {
+    // It may have fewer partitions: a new one runs before partition 1 has archived its growth.
+    if coverage.reached.is_empty() && !archives.is_empty() {
         return Some(format!(
             "the log archive does not continue backup {}",
             coverage.base

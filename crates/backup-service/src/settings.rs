@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use skep_backup::{BackupError, Listings};
 use skep_blob::BlobRef;
-use skep_config::{UploadFrom, UploadLimits};
+use skep_config::{ClusterConfig, UploadFrom, UploadLimits};
 use tokio::runtime::Handle;
 
 use crate::metrics::BackupMetrics;
@@ -19,10 +19,8 @@ pub struct BackupSettings {
     pub owned: Option<Arc<OwnedStore>>,
     /// Name of the cluster.
     pub cluster_id: String,
-    /// Number of partitions of the cluster.
-    pub partition_count: u32,
-    /// Number of partitions that messages are spread over, if the cluster has more.
-    pub message_partitions: Option<u32>,
+    /// The cluster, with its present layout.
+    pub cluster: ClusterConfig,
     /// The id of this node.
     pub node_id: u32,
     /// The limits of an upload.

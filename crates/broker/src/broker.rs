@@ -134,7 +134,7 @@ impl Broker {
         let identity = in_place::identity::open(&config, &router)?;
         let record = crate::record::open(&config, &data, &router, &exporters)?;
         layout::open(&config, &router);
-        let backups = |store| backup_settings(&config, &data, store, &metrics);
+        let backups = |store| backup_settings(&config, store, &metrics);
         let shared = Shared {
             membership: membership::open(&config, &router, &data, store.as_ref(), &continuity),
             config: Arc::new(config.clone()),
@@ -563,7 +563,6 @@ fn move_content(metrics: &Metrics, router: &Router) -> Arc<Transfers> {
 
 fn backup_settings(
     config: &BrokerConfig,
-    data: &DataDir,
     store: &StoreOfBroker,
     metrics: &Metrics,
 ) -> BackupSettings {
@@ -571,8 +570,7 @@ fn backup_settings(
         store: store.blobs.clone(),
         owned: Some(Arc::clone(&store.owned)),
         cluster_id: config.cluster_name.clone(),
-        partition_count: config.partitions_count(),
-        message_partitions: data.message_partitions(),
+        cluster: config.cluster.clone(),
         node_id: config.node_id,
         limits: config.backup.upload,
         upload_from: config.backup.upload_from,

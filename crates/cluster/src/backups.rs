@@ -12,17 +12,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures::future::{BoxFuture, FutureExt};
+use futures::future::{BoxFuture, FutureExt, join_all};
 use skep_backup::{Agreement, Cancel, Replicas, list_as_failed, mark_failed};
 use skep_backup_service::metrics::TAKE;
 use skep_backup_service::settings::BackupSettings;
 use skep_config::UploadFrom;
+use skep_gateway::Brokers as _;
 use skep_partition::{Event, FrozenBackup, Inbox};
 use skep_protocol::node_message::{BackupStep, NodeAnswer, NodeRequest};
-use skep_protocol::{CheckpointId, NodeId};
+use skep_protocol::routing::DEPLOYMENT_PARTITION;
+use skep_protocol::{CheckpointId, CheckpointIntent, Command, Key, NodeId, PartitionId, Position, values};
 use skep_state::FlushTicket;
 use skep_system::clock::now_ms;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tracing::{error, warn};
 
 use crate::backups::parts::BackupParts;
@@ -30,6 +32,10 @@ use crate::router::Router;
 
 /// How long recording a failed backup in the store may take.
 const NOTE_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long an added partition is asked for a checkpoint: far longer than an election takes.
+const INVOLVE_TIMEOUT: Duration = Duration::from_secs(60);
+/// The pause between two such requests.
+const INVOLVE_PAUSE: Duration = Duration::from_millis(500);
 
 /// Backups of one partition.
 pub struct PartitionBackups {
@@ -99,6 +105,9 @@ impl PartitionBackups {
             cancel: begun.cancel.clone(),
         });
         self.begun.insert(id, begun);
+        if upload.backup.partition == DEPLOYMENT_PARTITION {
+            self.settings.runtime.spawn(Arc::clone(&upload).involve_added());
+        }
         self.settings.runtime.spawn(async move {
             let result = Arc::clone(&upload).run().await;
             let failure = result.clone().err();
@@ -170,6 +179,31 @@ impl Upload {
         result
     }
 
+    /// Asks the added partitions for the checkpoint. The broker that was asked for the backup may
+    /// not have known them, and no envelope has to follow.
+    async fn involve_added(self: Arc<Self>) {
+        let spread = self.settings.cluster.layout().routing.message_partitions;
+        // The upload reports an error.
+        let count = self.parts.partition_count(&self.backup).unwrap_or(0);
+        let value = values::Checkpoint {
+            checkpoint_id: self.backup.checkpoint_id.0,
+            checkpoint_position: Position::NONE.0,
+            failure_reason: String::new(),
+            generation: self.backup.generation,
+        };
+        let command = &Command::new(Key::NONE, CheckpointIntent::Create, value);
+        let router = &Arc::clone(&self.router);
+        // The frozen view must not outlive its upload.
+        drop(self);
+        let ask = |id| async move {
+            while router.execute(PartitionId(id), command).await.is_err() {
+                sleep(INVOLVE_PAUSE).await;
+            }
+        };
+        // The status of the backup names a partition that has not begun.
+        let _ = timeout(INVOLVE_TIMEOUT, join_all((spread + 1..=count).map(ask))).await;
+    }
+
     /// The replicas that may upload, in the order in which they are asked.
     fn storers(&self) -> Vec<NodeId> {
         let own = self.router.own;
@@ -182,7 +216,8 @@ impl Upload {
 
     /// Records the failure in the store, if possible, for everyone who reads the backup's status.
     async fn note_failure(&self, failure: &str) {
-        let (options, identity) = (self.parts.options(), self.parts.identity(&self.backup));
+        // The marker has no partition count.
+        let (options, identity) = (self.parts.options(), self.parts.identity(&self.backup, 0));
         let noted = mark_failed(
             &*self.settings.store,
             &identity,

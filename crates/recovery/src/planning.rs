@@ -169,14 +169,14 @@ pub async fn preview(
         notes,
     } = plan(&mut planner, selection.point.into(), selection.timeline).await?;
     let partitions = moment.base.cluster.partitions.iter();
+    let journals = moment.manifests();
+    let journals = journals.map(|one| moment.journal_bytes(one.identity.partition));
     Ok(RestorePreview {
         timeline,
         time_ms: moment.time_ms,
         base_backup_id: moment.base.cluster.backup_id.0,
         applies_archive: moment.cut.is_some(),
-        read_bytes: partitions
-            .map(|one| one.stored_bytes + moment.journal_bytes(one.identity.partition))
-            .sum(),
+        read_bytes: partitions.map(|one| one.stored_bytes).chain(journals).sum(),
         newest_ms: moment.newest_ms,
         gap: moment.gap.as_ref().map(ToString::to_string),
         notes: notes.into_iter().map(|note| note.text).collect(),

@@ -1,6 +1,7 @@
 //! Restores a data directory: a backup, or a moment after it.
 
 pub(crate) mod added;
+pub(crate) mod grown;
 mod index;
 pub(crate) mod journal;
 pub(crate) mod sink;
@@ -15,7 +16,7 @@ use futures::future::join_all;
 use skep_backup::history::{Plan, Planner, Search, key_ceiling};
 use skep_backup::journal::Moment;
 use skep_backup::{
-    Cancel, ClusterManifest, Content, PartitionId, PartitionManifest, Progress, RestorableBackup,
+    Cancel, Content, PartitionId, PartitionManifest, Progress, RestorableBackup,
     RestoreError, RestoreOptions, RestorePoint, RetryPolicy, restore_partition,
 };
 use skep_blob::BlobRef;
@@ -58,7 +59,7 @@ pub struct Restored {
     pub point: RestorePoint,
     /// Its place in time, unless a backup was wanted by its id.
     pub place: Option<Place>,
-    /// Number of partitions that the cluster has and the backup lacks.
+    /// Number of partitions that the cluster has and the restore point lacks.
     pub added: u32,
     /// The timeline of a restore point in the archive, if the store has several.
     pub timeline: Option<u32>,
@@ -124,33 +125,22 @@ struct Found {
     /// See [`Restored`].
     number: Option<u32>,
     notes: Vec<String>,
-    /// How many partitions the restored cluster has: those of the backup, or more.
+    /// How many partitions the restore point has.
+    counted: u32,
+    /// How many partitions the restored cluster has: those, or more.
     partition_count: u32,
 }
 
 impl Found {
-    /// Number of partitions of the backup.
-    fn backed_up(&self) -> u32 {
-        self.backup.cluster.partition_count
-    }
-
     fn added(&self) -> u32 {
-        self.partition_count - self.backed_up()
+        self.partition_count - self.counted
     }
 
     /// Number of partitions that messages are spread over, if the cluster has more.
     fn message_partitions(&self) -> Option<u32> {
-        let count = message_partitions(&self.backup.cluster);
+        let count = self.backup.cluster.message_partitions();
         (count < self.partition_count).then_some(count)
     }
-}
-
-/// Number of partitions that messages are spread over. It never changes, so that open subscriptions
-/// and stored messages are where they are looked for.
-pub(crate) fn message_partitions(backup: &ClusterManifest) -> u32 {
-    let first = backup.partitions.first();
-    let known = first.and_then(|first| first.identity.message_partitions);
-    known.unwrap_or(backup.partition_count)
 }
 
 /// Restores the data directory, or returns what would be done. After a failure or `cancel`, the
@@ -205,6 +195,7 @@ pub async fn restore(
     };
     let filling = Filling {
         partitions: &found.backup.partitions,
+        counted: found.counted,
         moment: found.moment.clone(),
         local: BTreeMap::new(),
         store,
@@ -244,17 +235,16 @@ fn would_do(directory: &Path, found: &Found) -> Result<Outcome, RestoreError> {
         moment.map_or(0, |moment| moment.journal_bytes(partition))
     };
     let kept = found.backup.partitions.iter();
-    let read = kept.clone().filter_map(|manifest| {
-        let source = source(manifest.identity.partition, cluster.partition_count);
+    let sources = kept.map(|manifest| source(manifest.identity.partition, found.counted));
+    let read = sources.clone().filter_map(|source| {
         let mut all = cluster.partitions.iter();
         all.find(|summary| summary.identity.partition == source)
     });
+    let stored_bytes: u64 = read.clone().map(|one| one.stored_bytes).sum();
     Ok(Outcome::WouldDo {
-        partitions: kept.count() as u32,
-        chunks: read.clone().map(|partition| partition.chunks).sum(),
-        stored_bytes: read
-            .map(|one| one.stored_bytes + of_journal(one.identity.partition))
-            .sum(),
+        partitions: sources.len() as u32,
+        chunks: read.map(|partition| partition.chunks).sum(),
+        stored_bytes: stored_bytes + sources.map(of_journal).sum::<u64>(),
     })
 }
 
@@ -285,20 +275,15 @@ async fn find(
         }
         found => found?,
     };
-    found.backup.partitions = kept_manifests(config, &found.backup, found.partition_count);
+    let is_kept = |manifest: &PartitionManifest| is_kept(config, manifest.identity.partition);
+    found.backup.partitions.retain(is_kept);
     Ok(found)
 }
 
-/// What this broker of a cluster with so many partitions restores.
-pub(crate) fn kept_manifests(
-    config: &BrokerConfig,
-    backup: &RestorableBackup,
-    partition_count: u32,
-) -> Vec<PartitionManifest> {
-    let mut partitions = backup.partitions.clone();
-    partitions.extend(added::manifests(backup, partition_count));
-    partitions.retain(|manifest| is_kept(config, manifest.identity.partition));
-    partitions
+/// What each partition of a cluster with so many is restored from.
+pub(crate) fn manifests(moment: &Moment, partition_count: u32) -> Vec<PartitionManifest> {
+    let added = added::manifests(&moment.base, moment.partition_count() + 1..=partition_count);
+    moment.manifests().cloned().chain(added).collect()
 }
 
 async fn find_with(
@@ -322,7 +307,11 @@ async fn find_with(
     let timelines = recorded.history.all().len() as u32;
     let is_by_time = matches!(wanted.point, WantedPoint::At(_) | WantedPoint::Newest);
     Ok(Found {
-        backup: moment.base.clone(),
+        backup: RestorableBackup {
+            partitions: manifests(&moment, partition_count),
+            ..moment.base.clone()
+        },
+        counted: moment.partition_count(),
         point: RestorePoint {
             backup: moment.base.cluster.backup_id,
             cut: moment.cut.unwrap_or(CutId::NONE),
@@ -373,6 +362,8 @@ fn marker(found: &Found, nonce: &str) -> RestoreMarker {
 /// Fills the data directory.
 pub(crate) struct Filling<'a> {
     pub partitions: &'a [PartitionManifest],
+    /// The number of partitions that the planner has found at the restore point.
+    pub counted: u32,
     /// The moment, unless it is the backup itself.
     pub moment: Option<Arc<Moment>>,
     /// States that may have chunks of the backup, by partition.
@@ -391,7 +382,7 @@ impl Filling<'_> {
         for manifest in partitions {
             if let Some(moment) = &self.moment {
                 let partition = manifest.identity.partition;
-                let source = source(partition, moment.base.cluster.partition_count);
+                let source = source(partition, moment.partition_count());
                 let feeds_index = config.index.is_some() && manifest.index.is_some();
                 // The state and the index read it one after the other.
                 let bytes = moment.journal_bytes(source) * (1 + u64::from(feeds_index));
@@ -452,12 +443,14 @@ impl Filling<'_> {
         let mut options = self.options.clone();
         options.local.state = self.local.get(&partition.0).cloned();
         restore_partition(store, manifest, sink, progress, &options).await?;
-        let Some(journal) = self.journal(partition) else {
-            return Ok(());
-        };
+        let (journal, counted) = (self.journal(partition), self.counted);
         let _permit = journals.acquire().await;
         let (staging, runtime) = (self.staging.to_owned(), Handle::current());
-        blocking(move || journal.apply(&staging, &runtime)).await
+        blocking(move || {
+            journal.map_or(Ok(()), |journal| journal.apply(&staging, &runtime))?;
+            grown::check_store(&staging, partition, counted)
+        })
+        .await
     }
 
     /// What follows the backup; `None` if the backup itself is restored.

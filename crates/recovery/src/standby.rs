@@ -13,6 +13,7 @@ mod commit;
 mod data;
 mod errors;
 mod generation;
+mod growth;
 mod identity;
 mod identity_tables;
 pub mod index;

@@ -9,7 +9,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use skep_backup::journal::{
-    CommittedLog, ContinueError, Continued, JournalWriter, LogHash, LogPlace, append,
+    CommittedLog, ContinueError, Continued, FIRST_OF_EMPTY, JournalWriter, LogHash, LogPlace, append,
 };
 use skep_backup::{BackupError, RetryPolicy};
 use skep_config::ContinuousConfig;
@@ -281,6 +281,7 @@ impl Worker {
             .as_ref()
             .is_some_and(|one| !one.former_logs().is_empty());
         let begin = self.opened.filter(|_| has_branched).or(self.begin);
+        let begin = self.beginning_of_added()?.or(begin);
         let found = self.wait(JournalWriter::find(store, of, begin, &self.log, &retry));
         if let (Err(Fault::Journal(ContinueError::Diverged)), Some(continuity)) =
             (&found, continuity)
@@ -297,6 +298,19 @@ impl Worker {
             timeline,
             role_changes: told.role_changes,
         })
+    }
+
+    /// The empty state of an added partition, while the log has its first entry. No backup may have
+    /// the partition yet, so its archive begins there even if the replica has restarted since.
+    fn beginning_of_added(&self) -> Result<Option<LogPlace>, ContinueError> {
+        let spread = self.settings.cluster.layout().routing.message_partitions;
+        if self.partition.0 <= spread || self.log.first()? > FIRST_OF_EMPTY {
+            return Ok(None);
+        }
+        // The log of a partition that a restore has added begins later.
+        let first = self.log.read(FIRST_OF_EMPTY, Index(FIRST_OF_EMPTY.0 + 1))?;
+        let has_first = first.first().is_some_and(|(at, _)| *at == FIRST_OF_EMPTY);
+        Ok(has_first.then_some(LogPlace::EMPTY))
     }
 
     /// Stores the next segment, if there is anything before `end` to store. Returns whether there may

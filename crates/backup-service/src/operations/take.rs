@@ -75,6 +75,14 @@ pub async fn take(
     if highest > id.0 || latest.ids.iter().all(|latest| *latest == Some(id.0)) {
         return Err(stale);
     }
+    // A partition that is being added lacks the id of a backup that is complete without it.
+    if highest == id.0
+        && let Ok(Ok(stored)) = timeout(time_limit, node.stored_backup(id)).await
+        && stored.state == BackupState::Completed
+        && stored.details.len() < latest.ids.len()
+    {
+        return Err(stale);
+    }
     if latest.is_mixed {
         begin_generation(node, generation).await?;
     }

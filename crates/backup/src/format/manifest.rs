@@ -35,7 +35,7 @@ pub struct PartitionIdentity {
     pub backup_id: BackupId,
     /// The partition.
     pub partition: PartitionId,
-    /// Number of partitions of the cluster.
+    /// Number of partitions of the cluster. During a growth, only that of partition 1 is certain.
     pub partition_count: u32,
     /// Number of partitions that messages are spread over, if the cluster has more.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -294,6 +294,14 @@ impl PartitionManifest {
 }
 
 impl ClusterManifest {
+    /// Number of partitions that messages are spread over. It never changes, so that open
+    /// subscriptions and stored messages are where they are looked for.
+    pub fn message_partitions(&self) -> u32 {
+        let first = self.partitions.first();
+        let known = first.and_then(|first| first.identity.message_partitions);
+        known.unwrap_or(self.partition_count)
+    }
+
     /// Builds the manifest from the summaries of all partitions, or returns why they do not belong
     /// together.
     pub(crate) fn from_partitions(partitions: Vec<PartitionSummary>) -> Result<Self, String> {
@@ -358,11 +366,13 @@ impl ClusterManifest {
                 self.partition_count
             ));
         }
+        // The others learn of a growth after partition 1.
+        let counts = self.message_partitions()..=self.partition_count;
         for (number, partition) in (1..).zip(&self.partitions) {
             let identity = &partition.identity;
             let same = identity.cluster_id == self.cluster_id
                 && identity.backup_id == self.backup_id
-                && identity.partition_count == self.partition_count;
+                && counts.contains(&identity.partition_count);
             if identity.partition.0 != number || !same {
                 return Err(format!(
                     "partition {} is of backup {} of cluster '{}' with {} partitions, others of backup {} of cluster '{}' with {}",

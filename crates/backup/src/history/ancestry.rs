@@ -7,13 +7,14 @@ use std::iter::successors;
 
 use bytes::Bytes;
 use skep_blob::BlobRef;
-use skep_protocol::{Index, Position};
+use skep_protocol::{CutId, Index, Position};
 
 use crate::error::BackupError;
 use crate::format::manifest::PartitionManifest;
-use crate::history::timeline::{History, Rollback, Timeline};
+use crate::history::timeline::{History, Origin, Rollback, Timeline};
 use crate::ids::PartitionId;
-use crate::journal::listing::{list_next, list_page};
+use crate::journal::growth::{COUNTING, Growth, growths};
+use crate::journal::listing::{list_from, list_next, list_page};
 use crate::journal::names::{JournalName, cover};
 use crate::journal::place::LogPlace;
 use crate::journal::reader::{End, OnGap, Outcome, Progress, Reader, Start};
@@ -100,6 +101,10 @@ impl Ancestry {
         let Some(origin) = &first.origin else {
             return Ok(None);
         };
+        if self.is_absent_at(origin).await? {
+            // A partition with its number that the parent has added later is another one.
+            return Ok(Some(Position(0)));
+        }
         if let Some(own) = self.probe(&self.journal(&first.log).await?, 0).await?
             && own.begin.next <= FIRST_OF_RESTORED
         {
@@ -138,6 +143,38 @@ impl Ancestry {
             };
             from = last.last.saturating_add(1);
         }
+    }
+
+    /// Whether the store shows that partition 1 does not count the partition at a branch point.
+    async fn is_absent_at(&self, origin: &Origin) -> Result<bool, RestoreError> {
+        let (store, retry) = (&*self.store, &RetryPolicy::never());
+        if self.partition == COUNTING {
+            return Ok(false);
+        }
+        let base = match PartitionManifest::read(store, origin.backup_id, COUNTING, retry).await {
+            Ok(Some((base, _))) => base,
+            Ok(None) | Err(BackupError::Damaged { .. }) => return Ok(false),
+            Err(error) => return Err(error.into()),
+        };
+        let lacks = |count| self.partition.0 > count;
+        let Some(parent) = origin.from.as_ref().filter(|_| origin.cut != 0) else {
+            return Ok(lacks(base.identity.partition_count));
+        };
+        let first = self.history.first_of(parent);
+        let restored = first.and_then(|first| first.origin.as_ref());
+        let count = restored.map_or(0, |origin| origin.partition_count);
+        let count = count.max(base.identity.partition_count);
+        if !lacks(count) {
+            return Ok(false);
+        }
+        let checkpoint = base.log.filter(|log| log.timeline == *parent);
+        let from = checkpoint.map_or(FIRST_OF_RESTORED.0, |log| log.index + 1);
+        let (journal, cut) = (JournalName::first(parent, COUNTING), CutId(origin.cut));
+        let listed = list_from(store, &journal, (from, cut), retry).await?;
+        let names = cover(&listed.names, from);
+        let adds = |one: &Growth| one.after < cut && one.added.contains(&self.partition.0);
+        let is_reached = names.iter().any(|name| name.cut >= cut);
+        Ok(is_reached && !growths(&names, count).iter().any(adds))
     }
 
     /// The last archived position that an older copy of a data directory had.

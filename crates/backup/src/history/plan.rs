@@ -61,6 +61,8 @@ impl Target {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Leg {
     pub(crate) base: BackupId,
+    /// The number of partitions at its start.
+    pub(crate) partitions: u32,
     pub(crate) log: String,
     pub(crate) start: Start,
     pub(crate) until: Until,
@@ -93,6 +95,8 @@ pub(crate) struct Route {
     /// The part that was examined last, whether or not it led further.
     pub(crate) examined: Option<Leg>,
     pub(crate) cut: Option<CutId>,
+    /// The number of partitions at the restore point.
+    pub(crate) partitions: u32,
     pub(crate) time_ms: u64,
     /// The latest cut that any partition has archived.
     pub(crate) newest_ms: u64,
@@ -139,6 +143,7 @@ impl Facts {
             legs: Vec::new(),
             examined: None,
             cut: None,
+            partitions: checkpoint.partitions,
             time_ms: checkpoint.time_ms,
             newest_ms: checkpoint.time_ms,
             gap: None,
@@ -173,6 +178,7 @@ impl Facts {
         }
         let leg = Leg {
             base: route.base,
+            partitions: route.partitions,
             log: log.to_owned(),
             start,
             until,
@@ -183,6 +189,7 @@ impl Facts {
         route.gap = survey.gap(route.time_ms, until);
         if let Some(stretch) = &survey.stretch {
             route.cut = Some(stretch.cut);
+            route.partitions = stretch.parts.len() as u32;
             // A time before the base, from a clock that was set back, would not select this route.
             route.time_ms = route.time_ms.max(stretch.cut.0.max(0).unsigned_abs());
             route.legs.push(leg.clone());
@@ -221,8 +228,7 @@ impl Facts {
         let Some(mut route) = self.at_origin(origin, depth)? else {
             return Ok(None);
         };
-        let partitions = self.checkpoint(route.base)?.map_or(0, |one| one.partitions);
-        if origin.partition_count <= partitions {
+        if origin.partition_count <= route.partitions {
             let start = match first.is_some_and(|first| first.legacy) {
                 true => Start::RestoredByLegacy,
                 false => Start::Restored,
@@ -231,7 +237,7 @@ impl Facts {
         }
         route.newest_ms = route.time_ms;
         route.gap = Some(JournalGap {
-            partition: PartitionId(partitions + 1),
+            partition: PartitionId(route.partitions + 1),
             after_ms: route.time_ms,
             reason: "the restore has added this partition, and no backup has it yet".to_owned(),
             is_damage: false,

@@ -15,6 +15,7 @@ use crate::history::protection::{Expiry, Rules};
 use crate::history::record::Recorded;
 use crate::history::timeline::Origin;
 use crate::ids::BackupId;
+use crate::journal::growth::empty_manifest;
 use crate::journal::misdated::misdated_cut;
 use crate::journal::moment::{JournalGap, Moment, shown, timeline_of};
 use crate::journal::survey::{Surveyor, Until};
@@ -75,8 +76,8 @@ pub struct Coverage {
     pub partial_since_ms: Option<u64>,
     /// Why nothing later can be restored.
     pub gap: Option<JournalGap>,
-    /// For each partition, the first log index that cannot be reached from the base. Empty if the
-    /// archive of this log cannot continue the base.
+    /// For each partition that the archive counts, the first log index that cannot be reached from
+    /// the base. Empty if the archive of this log cannot continue the base.
     pub reached: Vec<u64>,
 }
 
@@ -88,6 +89,7 @@ pub struct Planner<'a> {
     facts: Facts,
     backups: BTreeMap<BackupId, RestorableBackup>,
     rechecks: bool,
+    grows: bool,
 }
 
 impl<'a> Planner<'a> {
@@ -112,6 +114,7 @@ impl<'a> Planner<'a> {
             },
             backups: BTreeMap::new(),
             rechecks: false,
+            grows: false,
         }
     }
 
@@ -344,7 +347,7 @@ impl<'a> Planner<'a> {
             Need::Archive(leg) => {
                 let (surveyor, base) = (self.surveyor(), &self.backups[&leg.base]);
                 let survey = surveyor
-                    .survey(base, &leg.log, leg.start, leg.until)
+                    .survey((base, leg.partitions), &leg.log, leg.start, leg.until)
                     .await?;
                 self.facts.surveys.insert(leg, survey).is_none()
             }
@@ -379,8 +382,17 @@ impl<'a> Planner<'a> {
     }
 
     fn moment(&self, route: Route) -> Result<Moment, RestoreError> {
-        let base = &self.backups[&route.base];
-        base.check(self.search.partition_count, self.search.state_version_max)?;
+        self.moment_within(route, self.search.partition_count)
+    }
+
+    fn moment_within(&self, route: Route, expected: u32) -> Result<Moment, RestoreError> {
+        let (base, found) = (&self.backups[&route.base], route.partitions);
+        if found > expected {
+            return Err(RestoreError::PartitionCount { expected, found });
+        }
+        base.check(expected, self.search.state_version_max)?;
+        let grown = base.cluster.partition_count + 1..=found;
+        let grown = grown.map(|partition| empty_manifest(&base.partitions[0], partition));
         let stretches = route
             .legs
             .iter()
@@ -393,6 +405,7 @@ impl<'a> Planner<'a> {
             time_ms: route.time_ms,
             newest_ms: route.newest_ms,
             stretches: stretches.collect(),
+            grown: grown.collect(),
             gap: route.gap,
         })
     }

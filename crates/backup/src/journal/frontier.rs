@@ -9,6 +9,7 @@ use skep_protocol::{CutId, Index};
 
 use crate::error::BackupError;
 use crate::ids::PartitionId;
+use crate::journal::growth::{FIRST_OF_EMPTY, Growth, growths};
 use crate::journal::listing::{list_from, list_next, list_page};
 use crate::journal::mark::Mark;
 use crate::journal::moment::{Part, Stretch};
@@ -59,6 +60,8 @@ struct Ahead {
     cover: Vec<SegmentName>,
     /// The next cut must be later than this one.
     floor: CutId,
+    /// The last cut that does not count the partition, if it is added after the cursor.
+    uncounted: CutId,
     /// Why nothing follows them, if later segments exist.
     gap: Option<String>,
 }
@@ -66,6 +69,7 @@ struct Ahead {
 impl Ahead {
     /// The last cut after `floor` that fits into a step, or the first one if none does.
     fn reach(&self, floor: CutId, (segments, bytes_max): (usize, u64)) -> Result<CutId, Halt> {
+        let floor = floor.max(self.uncounted);
         let (mut reach, mut bytes) = (floor, 0);
         for (count, name) in self.cover.iter().enumerate() {
             bytes += name.bytes;
@@ -139,6 +143,7 @@ pub(crate) struct Frontier<'a> {
     pub(crate) cursor: &'a Cursor,
     /// The cursor's log, or one that begins at the cursor.
     pub(crate) log: &'a str,
+    /// The number of partitions at the cursor, or with which that log begins.
     pub(crate) partition_count: u32,
     pub(crate) until: Until,
     pub(crate) stride: Stride,
@@ -169,7 +174,25 @@ impl Frontier<'_> {
         let looks = stream::iter(Vec::from_iter(looks)).buffered(MANIFEST_READS);
         let mut all: Vec<Ahead> = looks.try_collect().await?;
         all.insert(0, first);
-        let cut = self.choose(&all).await?;
+        let floor = all.iter().map(|one| one.floor).max().unwrap_or_default();
+        let mut cut = self.choose(&all, floor).await?;
+        for growth in growths(&all[0].cover, self.partition_count) {
+            if cut <= growth.after {
+                break;
+            }
+            let later = match self.look_at_added(&growth, floor, unreadable).await {
+                Ok(added) => {
+                    all.extend(added);
+                    self.choose(&all, floor).await
+                }
+                Err(halt) => Err(halt),
+            };
+            cut = match later {
+                Err(Halt::End | Halt::Gap(_)) if growth.after > floor => growth.after,
+                later => later?,
+            };
+        }
+        all.retain(|one| one.uncounted < cut);
         let stretch = Stretch {
             timeline: self.log.to_owned(),
             cut,
@@ -179,8 +202,26 @@ impl Frontier<'_> {
         Ok((stretch, marks))
     }
 
-    async fn choose(&self, all: &[Ahead]) -> Result<CutId, Halt> {
-        let floor = all.iter().map(|one| one.floor).max().unwrap_or_default();
+    async fn look_at_added(
+        &self,
+        growth: &Growth,
+        floor: CutId,
+        unreadable: &Unreadable,
+    ) -> Result<Vec<Ahead>, Halt> {
+        let look = |id| async move {
+            let journal = JournalName::first(self.log, PartitionId(id));
+            let ahead = self.look_into(journal, (FIRST_OF_EMPTY, None), unreadable);
+            Ok(Ahead {
+                floor,
+                uncounted: growth.after,
+                ..ahead.await?
+            })
+        };
+        let looks = stream::iter(Vec::from_iter(growth.added.clone().map(look)));
+        looks.buffered(MANIFEST_READS).try_collect().await
+    }
+
+    async fn choose(&self, all: &[Ahead], floor: CutId) -> Result<CutId, Halt> {
         let limits = match self.stride {
             Stride::Short => (0, 0),
             Stride::Normal => (STEP_SEGMENTS, STEP_BYTES / all.len() as u64),
@@ -212,7 +253,7 @@ impl Frontier<'_> {
         }
         Ok(cuts
             .into_iter()
-            .filter(|cut| *cut <= end)
+            .filter(|cut| ahead.uncounted < *cut && *cut <= end)
             .max()
             .unwrap_or_default())
     }
@@ -331,6 +372,7 @@ impl Frontier<'_> {
             part,
             cover,
             floor,
+            uncounted: CutId::NONE,
             gap,
         })
     }

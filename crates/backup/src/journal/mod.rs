@@ -5,12 +5,13 @@
 //! journal/{timeline}/partition-{p:05}[.{life}]/{first:020}-{last:020}-{cut:013}.log    a segment
 //! ```
 //! `timeline` is the key of a log ([`crate::history::Timeline::log`]). `first` and
-//! `last` are Raft indexes, `cut` is the latest cut in the segment, or 0.
+//! `last` are Raft indexes, `cut` is the latest cut in the segment, or 0. A segment that ends with a
+//! growth has `-{partition count}` after it.
 //!
 //! # Invariants
 //! - Only committed entries are stored, so whatever two leaders store is of the same log.
-//! - A moment is a cut that all partitions have behind the base, without a gap in between. So it is
-//!   consistent, whichever segments and bases lead to it.
+//! - A moment is a cut that all its partitions have behind the base, without a gap in between. So it
+//!   is consistent, whichever segments and bases lead to it.
 //! - Entries are passed on only if they follow the ones before: by hash, epoch and position.
 //!
 //! # Deliberately absent
@@ -19,6 +20,7 @@
 mod cursor;
 mod end;
 pub(crate) mod frontier;
+pub(crate) mod growth;
 pub(crate) mod listing;
 pub(crate) mod mark;
 pub(crate) mod misdated;
@@ -39,6 +41,7 @@ mod writer;
 pub use cursor::{JournalCursor, NextBatches};
 pub use end::{Compared, JournalEnd, find_end};
 pub use frontier::Stride;
+pub use growth::FIRST_OF_EMPTY;
 pub use moment::{JournalGap, Moment, shown};
 pub use names::JournalName;
 pub use place::{LogHash, LogPlace};

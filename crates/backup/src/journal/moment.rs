@@ -4,6 +4,7 @@ use std::fmt;
 
 use skep_protocol::{CutId, Index};
 
+use crate::format::manifest::PartitionManifest;
 use crate::ids::PartitionId;
 use crate::journal::names::{JournalName, SegmentName, cover};
 use crate::journal::place::LogPlace;
@@ -26,6 +27,8 @@ pub struct Moment {
     pub gap: Option<JournalGap>,
     /// What to read behind the base, in order: one for each timeline.
     pub(crate) stretches: Vec<Stretch>,
+    /// The empty states of the partitions that were added between the base and the cut.
+    pub(crate) grown: Vec<PartitionManifest>,
 }
 
 impl Moment {
@@ -40,7 +43,25 @@ impl Moment {
             newest_ms: time_ms,
             gap: None,
             stretches: Vec::new(),
+            grown: Vec::new(),
         }
+    }
+
+    /// The number of partitions that partition 1 counts at this moment.
+    pub fn partition_count(&self) -> u32 {
+        self.base.cluster.partition_count + self.grown.len() as u32
+    }
+
+    /// The state from which the journal of each partition continues, in order. It is empty for a
+    /// partition that was added after the base.
+    pub fn manifests(&self) -> impl Iterator<Item = &PartitionManifest> {
+        self.base.partitions.iter().chain(&self.grown)
+    }
+
+    /// One of [`Moment::manifests`].
+    pub fn manifest(&self, partition: PartitionId) -> Option<&PartitionManifest> {
+        self.manifests()
+            .find(|manifest| manifest.identity.partition == partition)
     }
 
     /// The bytes of the journal that a restore of this partition reads.
@@ -65,7 +86,7 @@ pub(crate) fn timeline_of(base: &RestorableBackup) -> Option<&str> {
 pub(crate) struct Stretch {
     pub(crate) timeline: String,
     pub(crate) cut: CutId,
-    /// By partition, from 1.
+    /// By partition, from 1: those that are counted at the cut.
     pub(crate) parts: Vec<Part>,
 }
 

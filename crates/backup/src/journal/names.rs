@@ -7,7 +7,7 @@ use skep_blob::{BlobError, BlobStore};
 use skep_protocol::CutId;
 
 use crate::ids::PartitionId;
-use crate::limits::LIVES_MAX;
+use crate::limits::{LIVES_MAX, PARTITIONS_MAX};
 use crate::retry::RetryPolicy;
 
 pub(crate) const JOURNAL: &str = "journal";
@@ -124,6 +124,8 @@ pub(crate) struct SegmentName {
     pub(crate) last: u64,
     /// Its latest cut, or [`CutId::NONE`].
     pub(crate) cut: CutId,
+    /// The number of partitions, if its last entry is the batch of partition 1 that raises it.
+    pub(crate) grows_to: Option<u32>,
     /// Length of the object, if it was listed.
     pub(crate) bytes: u64,
 }
@@ -134,20 +136,25 @@ impl SegmentName {
         let SegmentName {
             first, last, cut, ..
         } = self;
-        format!("{directory}/{first:020}-{last:020}-{:013}{SUFFIX}", cut.0)
+        let growth = self.grows_to.map_or(String::new(), |to| format!("-{to}"));
+        let cut = cut.0;
+        format!("{directory}/{first:020}-{last:020}-{cut:013}{growth}{SUFFIX}")
     }
 
     /// Parses the last part of a path; `None` if a name is none of ours.
     pub(crate) fn parse(path: &str, bytes: u64) -> Option<SegmentName> {
         let name = path.rsplit('/').next()?.strip_suffix(SUFFIX)?;
-        let mut parts = name.splitn(3, '-');
+        let mut parts = name.splitn(4, '-');
         let mut number = || parts.next()?.parse::<u64>().ok();
         let (first, last, cut) = (number()?, number()?, number()?);
         let cut = CutId(i64::try_from(cut).ok()?);
-        (first <= last).then_some(SegmentName {
+        let grows_to = parts.next().map(str::parse).transpose().ok()?;
+        let is_valid = first <= last && grows_to <= Some(PARTITIONS_MAX);
+        is_valid.then_some(SegmentName {
             first,
             last,
             cut,
+            grows_to,
             bytes,
         })
     }
@@ -189,6 +196,7 @@ mod tests {
             first,
             last,
             cut: CutId::NONE,
+            grows_to: None,
             bytes: 0,
         }
     }
@@ -218,6 +226,14 @@ mod tests {
             let path = one.path(&journal);
             assert_eq!(SegmentName::parse(&path, 0), Some(one), "{path}");
         }
+        let growing = SegmentName {
+            grows_to: Some(6),
+            ..one
+        };
+        let path = growing.path(&JournalName::first("t", PartitionId(1)));
+        assert!(path.ends_with("12-1766066587000-6.log"), "{path}");
+        assert_eq!(SegmentName::parse(&path, 0), Some(growing));
+        assert_eq!(SegmentName::parse("a/1-2-3-99999.log", 0), None);
         for foreign in ["a/1-2.log", "a/1-2-3.tmp", "a/3-2-1.log", "a/x-2-3.log"] {
             assert_eq!(SegmentName::parse(foreign, 0), None, "{foreign}");
         }

@@ -89,6 +89,17 @@ pub struct LogPlace {
 }
 
 impl LogPlace {
+    /// The beginning of the log of a partition that begins empty.
+    pub const EMPTY: LogPlace = LogPlace {
+        next: Index(0),
+        epoch: Epoch(0),
+        sequence: Sequence(0),
+        position: Position(0),
+        time: 0,
+        cut: CutId::NONE,
+        hash: LogHash::NONE,
+    };
+
     /// Whether both are the same place of the same log.
     pub(crate) fn is_same(&self, other: &LogPlace) -> bool {
         let replayed = |of: &LogPlace| (of.next, of.epoch, of.sequence, of.position, of.time);

@@ -115,7 +115,7 @@ pub async fn read_journal(
     retry: &RetryPolicy,
     emit: &mut Emit<'_>,
 ) -> Result<Reached, RestoreError> {
-    let manifest = moment.base.partition(partition).ok_or_else(|| {
+    let manifest = moment.manifest(partition).ok_or_else(|| {
         RestoreError::Internal(format!("the backup has no partition {partition}"))
     })?;
     let source = Segments {
@@ -124,7 +124,8 @@ pub async fn read_journal(
         retry,
     };
     let mut reached = Reached::of(manifest);
-    for stretch in &moment.stretches {
+    let is_before_growth = |stretch: &&Stretch| stretch.part(partition).is_none();
+    for stretch in moment.stretches.iter().skip_while(is_before_growth) {
         reached.replay(source, stretch, partition, emit).await?;
     }
     Ok(reached)

@@ -222,7 +222,7 @@ pub async fn verify_archive(
     retry: &RetryPolicy,
 ) -> Result<(), RestoreError> {
     let mut verified = Ok(());
-    for manifest in &moment.base.partitions {
+    for manifest in moment.manifests() {
         let partition = manifest.identity.partition;
         match read_journal(store, moment, partition, retry, &mut |_| Ok(())).await {
             Ok(_) => continue,

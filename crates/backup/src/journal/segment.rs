@@ -15,6 +15,7 @@ use skep_protocol::{CutId, DecodeError, Epoch, Index, LogEntry, Position, Sequen
 use crate::chunk::ChunkError;
 use crate::error::BackupError;
 use crate::ids::PartitionId;
+use crate::journal::growth::COUNTING;
 use crate::journal::names::{JournalName, SegmentName};
 use crate::journal::place::{Effect, LogHash, LogPlace, StoredEntry};
 use crate::limits::SEGMENT_RAW_BYTES_MAX;
@@ -217,6 +218,7 @@ pub struct SegmentDraft {
     end: LogPlace,
     cuts: Vec<CutBefore>,
     cuts_end: bool,
+    grows_to: Option<u32>,
     entries: Vec<u8>,
 }
 
@@ -229,6 +231,7 @@ impl SegmentDraft {
             end: place,
             cuts: Vec::new(),
             cuts_end: false,
+            grows_to: None,
             entries: Vec::new(),
         }
     }
@@ -238,12 +241,17 @@ impl SegmentDraft {
     /// # Errors
     /// The segment is then as it was before.
     pub fn add(&mut self, entry: &[u8]) -> Result<(), AddError> {
+        assert!(self.grows_to.is_none(), "a growth ends its segment");
         let form = StoredForm::of(entry)?;
         let stored = form.entry();
         let found = LogEntry::cut(entry)?;
         let cut = found.map_or(CutId::NONE, |cut| cut.id);
         let mut end = self.end;
         let effect = end.pass(&stored, cut)?;
+        let growth = match effect == Effect::Batch && self.partition == COUNTING {
+            true => LogEntry::growth(entry)?,
+            false => None,
+        };
         if effect == Effect::Batch {
             if cut != CutId::NONE {
                 let index = self.end.next;
@@ -253,6 +261,7 @@ impl SegmentDraft {
             }
         }
         self.cuts_end |= effect == Effect::Batch && found.is_some_and(|cut| cut.is_last);
+        self.grows_to = growth.map(|growth| growth.partition_count);
         self.end = end;
         self.entries.push(stored.kind());
         if stored != StoredEntry::Nothing {
@@ -271,9 +280,10 @@ impl SegmentDraft {
         self.cuts_end
     }
 
-    /// Whether no further entry may be added: readers keep whole segments in memory.
+    /// Whether no further entry may be added: readers keep whole segments in memory, and find a
+    /// growth by the name of the segment that it ends.
     pub fn is_full(&self) -> bool {
-        self.entries.len() > SEGMENT_RAW_BYTES_MAX / 8
+        self.grows_to.is_some() || self.entries.len() > SEGMENT_RAW_BYTES_MAX / 8
     }
 
     /// The place behind the last entry.
@@ -308,6 +318,7 @@ impl SegmentDraft {
             first: begin.next.0,
             last,
             cut: self.cuts.last().map_or(CutId::NONE, |cut| cut.id),
+            grows_to: self.grows_to,
             bytes: 0,
         };
         let compressed = zstd::bulk::compress(&self.entries, LEVEL);

@@ -24,7 +24,7 @@ pub struct Cursor {
     pub cut: i64,
     /// Its time, in epoch milliseconds.
     pub time_ms: u64,
-    /// Number of partitions of the log.
+    /// Number of partitions that partition 1 counts there.
     pub partition_count: u32,
     /// The in-place restore whose kept identity the state must have before its identity is used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -86,13 +86,16 @@ impl Cursor {
 /// The batches of one log between two cursors.
 ///
 /// If the logs of the cursors differ, `from` is the branch point and the batches are the first ones
-/// of the new log. Only such a step can have more partitions at its end.
+/// of the new log.
 #[derive(Clone, Debug)]
 pub struct Step {
     /// Where it begins.
     pub from: Cursor,
     /// Where it ends.
     pub to: Cursor,
+    /// The number of partitions before its first batch. It exceeds that of `from` if the new log
+    /// began with added partitions. Further partitions of `to` begin empty, within the step.
+    pub initial_count: u32,
     pub(crate) stretch: Stretch,
     pub(crate) recent: RecentSegments,
 }

@@ -7,6 +7,7 @@ use skep_protocol::{CutId, Index};
 
 use crate::format::manifest::PartitionManifest;
 use crate::ids::PartitionId;
+use crate::journal::growth::{FIRST_OF_EMPTY, Growth, empty_manifest, growths};
 use crate::journal::listing::list_from;
 use crate::journal::moment::{JournalGap, Part, Stretch};
 use crate::journal::names::{JournalName, SegmentName, cover};
@@ -60,12 +61,15 @@ pub(crate) enum Start {
     Restored,
     /// The same for release 6db3a4c5, which gave repetitions of a restore the same key.
     RestoredByLegacy,
+    /// The beginning of the log of a partition that a growth has added.
+    Empty,
 }
 
 impl Start {
     fn index(self, manifest: &PartitionManifest) -> Index {
         match (self, &manifest.log) {
             (Start::Checkpoint, Some(log)) => Index(log.index + 1),
+            (Start::Empty, _) => FIRST_OF_EMPTY,
             _ => FIRST_OF_RESTORED,
         }
     }
@@ -109,12 +113,17 @@ impl Survey {
             .filter_map(|(_, ahead)| ahead.part.as_ref());
         let have_others_begun = parts.any(|part| part.names.len() > LAG_SEGMENTS_MAX);
         let gaps = self.partitions.iter().filter_map(|(partition, ahead)| {
-            let nothing = (ahead.part.is_none() && is_overdue
-                || ahead.is_absent && have_others_begun)
-                .then(|| "nothing behind it is stored".to_owned());
+            let is_missing = match &ahead.growth {
+                None => ahead.part.is_none() && is_overdue || ahead.is_absent && have_others_begun,
+                Some(growth) => {
+                    let is_old = |cut: CutId| self.newest_ms() > cut.0.unsigned_abs() + LAG_MS_MAX;
+                    ahead.part.is_none() && growth.followed_by.is_some_and(is_old)
+                }
+            };
+            let nothing = is_missing.then(|| "nothing behind it is stored".to_owned());
             Some(JournalGap {
                 partition: *partition,
-                after_ms: time_ms.max(ahead.latest.0.max(0).unsigned_abs()),
+                after_ms: time_ms.max(ahead.reach().0.max(0).unsigned_abs()),
                 reason: ahead.lacks.clone().or(nothing)?,
                 is_damage: ahead.is_damage,
             })
@@ -134,26 +143,38 @@ pub(crate) struct Surveyor<'a> {
 type Damage = (SegmentName, String);
 
 impl Surveyor<'_> {
+    /// `count` is the number of partitions at the start, which may exceed that of the base.
     pub(crate) async fn survey(
         &self,
-        base: &RestorableBackup,
+        (base, count): (&RestorableBackup, u32),
         log: &str,
         start: Start,
         until: Until,
     ) -> Result<Survey, RestoreError> {
-        let mut looks = Vec::new();
-        for manifest in &base.partitions {
-            looks.push(self.look(log, manifest, start, until));
+        let empty = |partition| empty_manifest(&base.partitions[0], partition);
+        let grown = Vec::from_iter((base.cluster.partition_count + 1..=count).map(empty));
+        let manifests = Vec::from_iter(base.partitions.iter().chain(&grown));
+        let mut partitions = self.look_at(log, &manifests, start, until).await?;
+        let first = partitions[0].1.part.as_ref();
+        let names = first.map_or_else(Vec::new, |part| cover(&part.names, part.from().0));
+        let (Until::Time(end) | Until::Cut(CutId(end))) = until;
+        for growth in growths(&names, count) {
+            if growth.after.0 >= end {
+                break;
+            }
+            let added = Vec::from_iter(growth.added.clone().map(empty));
+            let added = Vec::from_iter(&added);
+            for (partition, mut ahead) in self.look_at(log, &added, Start::Empty, until).await? {
+                ahead.growth = Some(growth.clone());
+                partitions.push((partition, ahead));
+            }
         }
-        let partitions: Vec<(PartitionId, Ahead)> = stream::iter(looks)
-            .buffered(MANIFEST_READS)
-            .try_collect()
-            .await?;
         let all = partitions.iter().map(|(_, ahead)| ahead);
         let stretch = common(all.clone(), until).map(|cut| Stretch {
             timeline: log.to_owned(),
             cut,
             parts: all
+                .filter(|ahead| ahead.is_counted_at(cut))
                 .filter_map(|ahead| Some(up_to(ahead.part.clone()?, cut)))
                 .collect(),
         });
@@ -161,6 +182,23 @@ impl Surveyor<'_> {
             stretch,
             partitions,
         })
+    }
+
+    async fn look_at(
+        &self,
+        log: &str,
+        manifests: &[&PartitionManifest],
+        start: Start,
+        until: Until,
+    ) -> Result<Vec<(PartitionId, Ahead)>, RestoreError> {
+        let mut looks = Vec::new();
+        for manifest in manifests {
+            looks.push(self.look(log, manifest, start, until));
+        }
+        stream::iter(looks)
+            .buffered(MANIFEST_READS)
+            .try_collect()
+            .await
     }
 
     /// The first cut after `time_ms` that any partition has archived.
@@ -345,6 +383,8 @@ impl Surveyor<'_> {
         }
         ahead.before = match start {
             Start::Checkpoint if place.cut != CutId::NONE => place.cut,
+            // Its empty state fits every earlier cut.
+            Start::Empty => CutId::NONE,
             // Where a journal begins, the latest cut before it may not be known.
             _ => self.before_cuts(journal, &segment, &cover, from).await?,
         };
@@ -422,17 +462,35 @@ struct Ahead {
     reached: u64,
     /// `None` if nothing can be read.
     part: Option<Part>,
+    /// What has added the partition, if that is behind the place.
+    growth: Option<Growth>,
 }
 
-/// The cut that all partitions have behind their places.
+impl Ahead {
+    fn is_counted_at(&self, cut: CutId) -> bool {
+        self.growth.as_ref().is_none_or(|growth| growth.after < cut)
+    }
+
+    /// The latest cut that this partition has, or that does not need it.
+    fn reach(&self) -> CutId {
+        let uncounted = self.growth.as_ref().map(|growth| growth.after);
+        self.latest.max(uncounted.unwrap_or_default())
+    }
+}
+
+/// The cut that all partitions that are counted there have behind their places.
 fn common<'a>(all: impl Iterator<Item = &'a Ahead> + Clone, until: Until) -> Option<CutId> {
-    let reached = all.clone().map(|ahead| ahead.latest).min()?;
+    let reached = all.clone().map(Ahead::reach).min()?;
     let cut = match until {
         Until::Cut(cut) => Some(cut).filter(|cut| *cut <= reached)?,
-        Until::Time(_) => all.clone().map(|ahead| ahead.wanted).max()?.min(reached),
+        Until::Time(_) => {
+            let counted = all.clone().filter(|one| one.is_counted_at(one.wanted));
+            counted.map(|ahead| ahead.wanted).max()?.min(reached)
+        }
     };
     let is_behind = |ahead: &Ahead| ahead.part.is_some() && ahead.before < cut;
-    (cut != CutId::NONE && all.clone().all(is_behind)).then_some(cut)
+    let mut counted = all.filter(|ahead| ahead.is_counted_at(cut));
+    (cut != CutId::NONE && counted.all(is_behind)).then_some(cut)
 }
 
 /// Leaves out the segments behind a cut.

@@ -9,6 +9,7 @@ mod collector_model;
 mod copy;
 mod coverage;
 mod golden;
+mod growth;
 mod history;
 mod index;
 mod journal;

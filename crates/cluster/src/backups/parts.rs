@@ -17,9 +17,10 @@ use skep_backup::{
 use skep_backup_service::content::{SnapshotContent, is_bookkeeping};
 use skep_backup_service::settings::BackupSettings;
 use skep_consumers::index::pins::Pins;
+use skep_engine::tables::backups;
 use skep_partition::FrozenBackup;
-use skep_protocol::CheckpointId;
-use skep_state::FlushTicket;
+use skep_protocol::{CheckpointId, Feature};
+use skep_state::{FlushTicket, StateError};
 use skep_system::VERSION;
 use skep_system::clock::now_ms;
 use tokio::sync::watch;
@@ -102,14 +103,18 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+fn new_notes(settings: &BackupSettings) -> WriteNotes {
+    let partitions = settings.cluster.layout().partition_count().max(1) as usize;
+    WriteNotes::new(NOTED_KEYS_BYTES_MAX / partitions)
+}
+
 impl BackupParts {
     /// Without any tasks.
     pub fn new(settings: BackupSettings, pins: Option<Arc<Pins>>) -> BackupParts {
-        let partitions = settings.partition_count.max(1) as usize;
         BackupParts {
+            notes: Mutex::new(new_notes(&settings)),
             settings,
             pins,
-            notes: Mutex::new(WriteNotes::new(NOTED_KEYS_BYTES_MAX / partitions)),
             parts: Mutex::default(),
             generation: AtomicU64::new(0),
             published: AtomicU64::new(0),
@@ -118,8 +123,7 @@ impl BackupParts {
 
     /// Keys were written without being recorded: the recorded ones are useless.
     pub fn forget(&self) {
-        let partitions = self.settings.partition_count.max(1) as usize;
-        *lock(&self.notes) = WriteNotes::new(NOTED_KEYS_BYTES_MAX / partitions);
+        *lock(&self.notes) = new_notes(&self.settings);
     }
 
     /// Records the keys of a flush.
@@ -245,12 +249,19 @@ impl BackupParts {
                 }
             }
             BackupTask::Store => {
+                let identity = match self.partition_count(backup) {
+                    Ok(count) => self.identity(backup, count),
+                    Err(error) => {
+                        lock(&self.notes).ended(id);
+                        return PartState::Failed(error.to_string());
+                    }
+                };
                 let limit = self.settings.limits.timeout;
                 let log = timeout(limit, self.log_of(backup)).await;
                 let log = log.unwrap_or(Err(skep_backup::BackupError::Deadline { limit }));
                 let time = backup.time.max(0) as u64;
                 let request = UploadRequest {
-                    identity: self.identity(backup),
+                    identity,
                     content,
                     index: self.index_at(backup, hurry).await,
                     base: base.map_or(Base::Newest, Base::Given),
@@ -392,15 +403,29 @@ impl BackupParts {
         }
     }
 
-    /// The identity of the content that a backup contains.
-    pub fn identity(&self, backup: &FrozenBackup) -> PartitionIdentity {
+    /// The number of partitions that the partition knew of at a checkpoint. The layout may have more
+    /// by now.
+    pub fn partition_count(&self, backup: &FrozenBackup) -> Result<u32, StateError> {
+        let routing = self.settings.cluster.layout().routing;
+        let recorded = backups::get(&backup.view, backup.checkpoint_id)?;
+        let unrecorded = match backup.state_version >= Feature::ClusterScaling.level().0 {
+            true => routing.message_partitions,
+            false => routing.active_partitions,
+        };
+        let count = recorded.and_then(|recorded| recorded.partition_count);
+        Ok(count.unwrap_or(unrecorded).max(backup.partition.0))
+    }
+
+    /// The identity of the content that a backup of so many partitions contains.
+    pub fn identity(&self, backup: &FrozenBackup, partition_count: u32) -> PartitionIdentity {
         let log_id = backup.log_id;
+        let spread = self.settings.cluster.layout().routing.message_partitions;
         PartitionIdentity {
             cluster_id: self.settings.cluster_id.clone(),
             backup_id: BackupId(backup.checkpoint_id.0 as u64),
             partition: skep_backup::PartitionId(backup.partition.0),
-            partition_count: self.settings.partition_count,
-            message_partitions: self.settings.message_partitions,
+            partition_count,
+            message_partitions: (spread < partition_count).then_some(spread),
             state_version: backup.state_version,
             broker_version: VERSION.to_owned(),
             node_id: self.settings.node_id,
@@ -431,7 +456,7 @@ mod tests {
     use futures::future::BoxFuture;
     use skep_backup::Listings;
     use skep_blob::{BlobRef, Guard, GuardedStore, LocalBlobStore, MemoryBlobStore};
-    use skep_config::{UploadFrom, UploadLimits};
+    use skep_config::{BrokerConfig, Source, UploadFrom, UploadLimits};
     use skep_partition::LocalPosition;
     use skep_protocol::{Epoch, PartitionId, Position};
     use skep_state::{MemoryStore, Overlay};
@@ -462,11 +487,11 @@ mod tests {
     }
 
     fn parts_in(store: BlobRef) -> Arc<BackupParts> {
+        let source = Source::new("", "", Vec::<(String, String)>::new()).unwrap();
         let settings = BackupSettings {
             store,
             cluster_id: String::new(),
-            partition_count: 1,
-            message_partitions: None,
+            cluster: BrokerConfig::from_source(&source).unwrap().cluster,
             node_id: 0,
             limits: UploadLimits {
                 timeout: Duration::from_secs(60),

@@ -1,6 +1,8 @@
 //! The admin service of a standby broker. An operation that is not listed here is refused.
 
 use futures::future::BoxFuture;
+use skep_admin::layout::Layout;
+use skep_admin::scaling::ClusterState;
 use skep_admin::standby::{
     ChangeOutcome, ChangeReport, Following, PromoteTo, SiteRole, StandbyStatus, Verification,
 };
@@ -21,6 +23,8 @@ use super::node::Standby;
 
 const REFUSAL: &str =
     "This cluster is a standby, and only its primary offers this operation. Ask the active site";
+
+const UNCHANGED: &str = "This cluster is a standby, so its layout cannot be changed. Add partitions on the primary, and it follows. To change its brokers or replicas, promote it first";
 
 const KEPT: &str = "The newest archived users and rights are kept; --restore-identity takes those of the restore point instead";
 const RESTORED: &str =
@@ -60,6 +64,11 @@ impl Standby {
                 Response::GetPartitions(partitions.map(|id| (id, self.partition(id))).collect())
             }
             Request::GetCluster(_) => Response::GetCluster(config.cluster.layout().describe()),
+            Request::GetClusterState(_) => Response::GetClusterState(ClusterState {
+                layout: Layout::clone(&config.cluster.layout()),
+                ..ClusterState::default()
+            }),
+            Request::ChangeCluster(_) => return Err(RequestError::Conflict(UNCHANGED.to_owned())),
             Request::GetClock(_) => Response::GetClock(now_ms() as i64),
             Request::GetPurgeStatus(_) => Response::GetPurgeStatus(None),
             Request::ListPrevious(_) => Response::ListPrevious(Vec::new()),

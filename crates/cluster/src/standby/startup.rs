@@ -5,7 +5,7 @@ use std::sync::Arc;
 use skep_backup_service::scheduler::settings::KeeperSettings;
 use skep_backup_service::store::{line, open_for_standby, place};
 use skep_blob::ReadOnlyStore;
-use skep_config::BrokerConfig;
+use skep_config::{BrokerConfig, Layout};
 use skep_data_dir::{DataDirState, inspect_data_dir};
 use skep_partition::Bookkeeping;
 use skep_protocol::node_message::SiteRole;
@@ -52,14 +52,11 @@ impl Standby {
         let clock = Arc::new(SystemClock);
         let follower = Follower::new(store.clone(), data.clone(), clock.clone(), settings);
         first_look(async { Ok(follower.open().await?) }, has_data).await?;
-        let partitions = 1..=config.partitions_count();
         let options = SiteOptions {
             cluster: line(&config.cluster_name),
             place: place(&config.data.directory),
             token: data.token(),
-            replicas: partitions
-                .map(|id| config.cluster.replicas(id).to_vec())
-                .collect(),
+            layout: Layout::clone(&config.cluster.layout()).settled(),
             delay: config.standby.delay,
             lease: config.standby.lease,
         };

@@ -1,7 +1,7 @@
 //! CHECKPOINT: creates checkpoints, records the outcome of their backups, and resets both.
 
 use skep_protocol::{
-    CheckpointId, CheckpointIntent, Command, Intent, Position, RecordValue, Rejection, values,
+    CheckpointId, CheckpointIntent, Command, Feature, Intent, Position, RecordValue, Rejection, values,
 };
 
 use crate::limits;
@@ -46,10 +46,14 @@ fn create(p: &mut Processing, command: &Command, value: &values::Checkpoint) -> 
         ..latest
     };
     checkpoint::set(p.txn, created);
+    let count = p.partition_count()?;
+    let is_recorded = count > p.config.message_partitions
+        && p.context.feature_level.supports(Feature::ClusterScaling);
     let backup = Backup {
         id,
         created_at: p.now(),
         position,
+        partition_count: is_recorded.then_some(count),
         status: BackupStatus::InProgress,
     };
     backups::set(p.txn, &backup);

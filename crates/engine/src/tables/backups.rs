@@ -35,6 +35,9 @@ pub struct Backup {
     pub created_at: i64,
     /// Position of the checkpoint.
     pub position: Position,
+    /// The number of partitions at the checkpoint, if some were added to those that store messages.
+    /// It is not recorded before feature level 4.
+    pub partition_count: Option<u32>,
     /// The status.
     pub status: BackupStatus,
 }
@@ -49,6 +52,8 @@ struct Stored {
     failed: bool,
     #[prost(string, tag = "4")]
     failure_reason: String,
+    #[prost(uint32, optional, tag = "5")]
+    partition_count: Option<u32>,
 }
 
 impl Stored {
@@ -57,6 +62,7 @@ impl Stored {
             id,
             created_at: self.created_at,
             position: Position(self.position),
+            partition_count: self.partition_count,
             status: match self.failed {
                 true => BackupStatus::Failed {
                     reason: self.failure_reason,
@@ -99,6 +105,7 @@ pub(crate) fn set(txn: &mut dyn Txn, backup: &Backup) {
         position: backup.position.0,
         failed,
         failure_reason,
+        partition_count: backup.partition_count,
     };
     put(txn, &key(backup.id), &stored);
 }

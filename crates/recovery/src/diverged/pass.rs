@@ -56,7 +56,7 @@ pub(super) fn read(
         Some(cut) if tip.time_ms < cut.unsigned_abs() => notes.push(format!("The store does not have the end of timeline {number}")),
         Some(_) => {}
     }
-    for partition in (1..=tip.base.cluster.partition_count).map(PartitionId) {
+    for partition in (1..=tip.partition_count()).map(PartitionId) {
         let mut pass = Pass {
             reader,
             partition,
@@ -123,7 +123,7 @@ fn read_rolled_back(
         notes: vec!["The volumes were rolled back, so only archived work is listed".to_owned()],
         ..Divergence::default()
     };
-    for partition in 1..=tip.base.cluster.partition_count {
+    for partition in 1..=tip.partition_count() {
         let ancestry = Ancestry {
             store: reader.store.clone(),
             history: history.clone(),
@@ -270,7 +270,7 @@ fn position_at(
     moment: &Moment,
     partition: PartitionId,
 ) -> Result<i64, RestoreError> {
-    if moment.base.partition(partition).is_none() {
+    if moment.manifest(partition).is_none() {
         return Ok(0);
     }
     let (cancel, retry) = (&reader.cancel, RetryPolicy::default());
@@ -302,7 +302,7 @@ impl Pass<'_> {
     /// Reads from the base of a restore point to the end of the archive, or to a gap, which it
     /// describes. Does nothing if an earlier call has passed that base.
     fn follow(&mut self, moment: &Moment, work: &mut Work) -> Result<Option<String>, PastError> {
-        let (reader, Some(manifest)) = (self.reader, moment.base.partition(self.partition)) else {
+        let (reader, Some(manifest)) = (self.reader, moment.manifest(self.partition)) else {
             return Ok(None);
         };
         let checkpoint = manifest.identity.checkpoint_position as i64;

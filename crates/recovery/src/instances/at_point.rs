@@ -36,7 +36,7 @@ pub(super) fn read(
 ) -> Result<(), PastError> {
     let (mut states, mut bytes_left) = (Vec::new(), run.restorer.limits.change_bytes);
     let mut ends = Vec::new();
-    for manifest in &point.base.partitions {
+    for manifest in point.manifests() {
         let mut state = PastState::new(run.reader, manifest, bytes_left);
         let mut end = (0, None);
         if point.is_open_ended {

@@ -65,7 +65,7 @@ fn read_from(
     deadline: Instant,
 ) -> Result<BTreeSet<Key>, PastError> {
     let (mut earlier, mut unarchived) = (BTreeSet::new(), BTreeSet::new());
-    for manifest in &point.base.partitions {
+    for manifest in point.manifests() {
         let mut replay = Replay::new(run, point, manifest);
         let partition = i64::from(manifest.identity.partition.0);
         for &key in keys.iter().filter(|key| key.partition() == partition) {
@@ -131,7 +131,7 @@ impl Replay {
             },
             engine: EngineConfig {
                 partition: PartitionId(manifest.identity.partition.0),
-                partition_count: point.base.cluster.partition_count,
+                partition_count: point.partition_count(),
                 message_partitions: point.message_partitions(),
                 time_zone: zone.unwrap_or_else(TimeZone::system),
                 controls_clock: config.controls_clock,

@@ -116,7 +116,7 @@ pub(super) fn missing(
     }
     let mut until = i64::MAX;
     for (base_ms, point) in std::mem::take(&mut run.points).into_iter().rev() {
-        for manifest in &point.base.partitions {
+        for manifest in point.manifests() {
             search.read(run, &point, manifest, until)?;
         }
         until = base_ms.cast_signed() + CUT_SPREAD_MS;

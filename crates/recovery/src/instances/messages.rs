@@ -202,7 +202,7 @@ fn from_archive(
 ) -> Result<BTreeSet<Receipt>, PastError> {
     let (reader, mut owners, mut receipts) = (run.reader, Owners::default(), BTreeSet::new());
     keys.iter().for_each(|key| owners.add(&run.found[key]));
-    for manifest in &point.base.partitions {
+    for manifest in point.manifests() {
         let mut active = keys.clone();
         active.retain(|key| key.partition() == i64::from(manifest.identity.partition.0));
         let mut archive = reader.archive(point, manifest);

@@ -111,7 +111,7 @@ fn finish(
     point: &Point,
     limit: usize,
 ) -> Result<Plan, PastError> {
-    let side = comparison::compare(&mut run, selection, point.base.cluster.partition_count)?;
+    let side = comparison::compare(&mut run, selection, point.partition_count())?;
     for (key, candidate) in &mut run.found {
         candidate.report.current = run.current.remove(key);
         if let Some(content) = &mut candidate.content {

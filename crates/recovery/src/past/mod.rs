@@ -84,11 +84,21 @@ impl Point {
         times.max().unwrap_or(self.base.cluster.created_at_ms)
     }
 
+    /// The state from which the archive of each partition continues.
+    pub fn manifests(&self) -> Vec<&PartitionManifest> {
+        match &self.moment {
+            Some(moment) => moment.manifests().collect(),
+            None => self.base.partitions.iter().collect(),
+        }
+    }
+
+    pub fn partition_count(&self) -> u32 {
+        self.manifests().len() as u32
+    }
+
     /// The number of partitions that store messages.
     pub fn message_partitions(&self) -> u32 {
-        let first = self.base.partitions.first();
-        let known = first.and_then(|first| first.identity.message_partitions);
-        known.unwrap_or(self.base.cluster.partition_count)
+        self.base.cluster.message_partitions()
     }
 }
 

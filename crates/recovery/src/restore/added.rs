@@ -1,8 +1,9 @@
-//! Partitions that a restore adds to those of the backup.
+//! Partitions that a restore adds to those of the restore point.
 //!
 //! **Invariant**: an added partition begins with what was deployed, taken from partition 1 at the
 //! same moment, with partition 1's progress, so that its clock and its positions go on.
 
+use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -15,16 +16,15 @@ use skep_store::{PartitionStore, StoreError, StoreOptions};
 
 use crate::restore::journal::write;
 
-/// What a cluster with this many partitions restores for those that the backup lacks: manifests of
-/// partition 1, without its index.
-pub fn manifests(backup: &RestorableBackup, partition_count: u32) -> Vec<PartitionManifest> {
+/// What is restored for partitions that the restore point lacks: manifests of partition 1, without
+/// its index.
+pub fn manifests(backup: &RestorableBackup, added: RangeInclusive<u32>) -> Vec<PartitionManifest> {
     let Some(first) = backup.partition(PartitionId(DEPLOYMENT_PARTITION.0)) else {
         return Vec::new();
     };
     let mut taken = first.clone();
     taken.index = None;
     taken.chunks = needed(&first.chunks);
-    let added = backup.cluster.partition_count + 1..=partition_count;
     let manifest = |partition| {
         let mut manifest = taken.clone();
         manifest.identity.partition = PartitionId(partition);

@@ -25,9 +25,11 @@ use skep_partition::replay::fold_batch;
 use skep_partition::{Bookkeeping, LocalPosition};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{CUT_KEY, Cut, CutId, LogEntry};
-use skep_state::{Layer, Op, Read, StateError, Store as _};
+use skep_state::{Layer, Op, StateError, Store as _};
 use skep_store::{PartitionStore, StoreOptions};
 use tokio::runtime::Handle;
+
+use crate::restore::grown::mark_if_unannounced;
 
 /// Memory of the writes that become one run. The larger it is, the more writes cancel each other
 /// out, and the fewer runs have to be merged.
@@ -43,9 +45,9 @@ const BUNDLES_AHEAD: usize = 4;
 /// The batches of a journal, in bundles.
 pub type Bundles = Receiver<Vec<Bytes>>;
 
-/// The partition of a backup from which one takes its content: itself, unless the backup lacks it.
-pub fn source(partition: PartitionId, backed_up: u32) -> PartitionId {
-    match partition.0 > backed_up {
+/// The partition from which one takes its content: itself, unless the restore point lacks it.
+pub fn source(partition: PartitionId, counted: u32) -> PartitionId {
+    match partition.0 > counted {
         true => PartitionId(DEPLOYMENT_PARTITION.0),
         false => partition,
     }
@@ -57,7 +59,7 @@ pub struct Journal {
     pub store: BlobRef,
     /// Where the journal ends, and which backup it continues.
     pub moment: Arc<Moment>,
-    /// The partition. One that the backup lacks takes its part of partition 1's journal.
+    /// The partition. One that the moment lacks takes its part of partition 1's journal.
     pub partition: PartitionId,
     /// Is told how much was read.
     pub progress: Arc<dyn Progress>,
@@ -81,14 +83,24 @@ impl Journal {
         let is_added = self.source() != self.partition;
         let folding = |bundles| fold(&store, bundles, RUN_BYTES, is_added);
         let (mut rest, reached) = self.read(runtime, folding)?;
-        note_reached(&store, &mut rest, &reached).map_err(|error| failed(error.to_string()))?;
+        Bookkeeping::read(&store)
+            .and_then(|applied| note_reached(applied, &mut rest, &reached))
+            .map_err(|error| failed(error.to_string()))?;
         note_cut(&mut rest, self.moment.cut.unwrap_or(CutId::NONE));
-        write(&store, &rest).map_err(|error| failed(error.to_string()))
+        write(&store, &rest).map_err(|error| failed(error.to_string()))?;
+        let mut mark = Layer::default();
+        if !is_added && self.moment.base.partition(self.partition).is_none() {
+            mark_if_unannounced(&store, &mut mark).map_err(|error| failed(error.to_string()))?;
+        }
+        match mark.is_empty() {
+            true => Ok(()),
+            false => write(&store, &mark).map_err(|error| failed(error.to_string())),
+        }
     }
 
     /// The partition whose journal is read.
     fn source(&self) -> PartitionId {
-        source(self.partition, self.moment.base.cluster.partition_count)
+        source(self.partition, self.moment.partition_count())
     }
 
     /// Reads the batches, and passes them to `take`, which runs on another thread. What `take` has
@@ -147,13 +159,12 @@ impl Journal {
     }
 }
 
-/// Adds the bookkeeping to the last writes of a journal, which are not in `state` yet.
+/// Adds the bookkeeping to the last writes of a journal, which `applied` does not cover yet.
 pub fn note_reached(
-    state: &dyn Read,
+    mut applied: Bookkeeping,
     writes: &mut Layer,
     reached: &Reached,
 ) -> Result<Bookkeeping, StateError> {
-    let mut applied = Bookkeeping::read(state)?;
     applied.adopt_level_of(writes)?;
     applied.epoch = reached.epoch.0;
     applied.sequence = reached.sequence.0;
@@ -186,7 +197,7 @@ struct Share<'a> {
 
 impl Share<'_> {
     fn of(journal: &Journal) -> Share<'_> {
-        let base = journal.moment.base.partition(journal.source());
+        let base = journal.moment.base.partitions.first();
         let began = base.map_or(0, PartitionManifest::restored_time_ms);
         Share {
             journal,

@@ -80,12 +80,17 @@ impl StandbyData {
         if let Some(found) = found {
             *lock(&data.current) = Arc::new(data.open_generation(&found)?);
             data.open_identity()?;
-            if found.shape != new.shape {
-                // A promotion may have counted the old token for other replicas.
+            let shape = role::shape(config);
+            if found.shape != shape {
+                // A promotion may have counted the old token for other replicas, but it knows those
+                // that follow from a growth.
+                let is_grown =
+                    config.cluster.layout().version > 0 && role::extends(&shape, &found.shape);
+                let token = if is_grown { &found.token } else { &new.token };
                 data.record(|_| StandbyRecord {
-                    token: new.token,
-                    shape: new.shape,
-                    ..found
+                    token: token.clone(),
+                    shape,
+                    ..found.clone()
                 })?;
             }
         }
@@ -109,9 +114,7 @@ impl StandbyData {
 
     /// The partitions of this broker.
     pub fn partitions(&self) -> Vec<u32> {
-        let all = 1..=self.config.partitions_count();
-        all.filter(|id| is_kept(&self.config, PartitionId(*id)))
-            .collect()
+        partitions_of(&self.config)
     }
 
     /// Commits the state, and ends all changes. Blocks.
@@ -182,14 +185,6 @@ impl StandbyData {
         })
     }
 
-    pub(super) fn check_count(&self, cursor: &Cursor) -> Result<(), RestoreError> {
-        let (expected, found) = (self.config.partitions_count(), cursor.partition_count);
-        match found > expected {
-            true => Err(RestoreError::PartitionCount { expected, found }),
-            false => Ok(()),
-        }
-    }
-
     pub(super) async fn blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce(&StandbyData) -> Result<T, RestoreError> + Send + 'static,
@@ -202,6 +197,15 @@ impl StandbyData {
 impl Data for StandbyData {
     fn has_partition(&self, id: u32) -> bool {
         self.partitions().contains(&id)
+    }
+
+    fn can_grow(&self) -> bool {
+        self.is_scalable()
+    }
+
+    fn grown_count(&self) -> Option<u32> {
+        let layout = self.config.cluster.layout();
+        (layout.version > 0).then(|| layout.partition_count())
     }
 
     fn cursor(&self) -> Option<Cursor> {
@@ -292,6 +296,12 @@ impl Data for StandbyData {
             data.seal_at(&timeline, key_ceiling).await
         }))
     }
+}
+
+/// The partitions of a broker.
+pub(super) fn partitions_of(config: &BrokerConfig) -> Vec<u32> {
+    let all = 1..=config.partitions_count();
+    all.filter(|id| is_kept(config, PartitionId(*id))).collect()
 }
 
 /// For values that are replaced whole.

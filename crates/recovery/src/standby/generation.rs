@@ -273,7 +273,7 @@ impl State {
     pub fn partition_mut(&mut self, id: u32) -> &mut Partition {
         self.partitions
             .get_mut(&id)
-            .expect("a generation's partitions never change")
+            .expect("a generation keeps its partitions")
     }
 
     pub fn marks(&self) -> Vec<IndexMark> {

@@ -10,9 +10,10 @@ use std::sync::Arc;
 
 use prost::Message as _;
 use skep_backup::RestoreError;
+use skep_backup::history::Origin;
 use skep_backup::journal::Cursor;
 use skep_data_dir::{Adopted, StandbyRecord, partition_directory};
-use skep_engine::tables::prefix;
+use skep_engine::tables::{growth, prefix};
 use skep_partition::Bookkeeping;
 use skep_partition::replay::decode_frozen;
 use skep_protocol::{FENCE_KEY, Fence};
@@ -32,6 +33,14 @@ impl StandbyData {
         record: &StandbyRecord,
     ) -> Result<Generation, RestoreError> {
         let directory = self.places.generation(record.generation);
+        let commit = Commit::read(&directory);
+        match (&commit, &record.adopted) {
+            (Ok(Some(commit)), _) => self.fit_layout(&commit.head)?,
+            // It may have stopped in the middle of a change.
+            (_, Some(adopted)) => self.adopt_layout(&self.grown(0, self.spread_of(adopted))),
+            (_, None) => {}
+        }
+        self.store_layout()?;
         let mut state = State::default();
         for id in self.partitions() {
             if partition_directory(&directory, id).exists() {
@@ -42,11 +51,8 @@ impl StandbyData {
                 }
             }
         }
-        let head = match (Commit::read(&directory), &record.adopted) {
-            (Ok(Some(commit)), _) => {
-                self.check_count(&commit.head.cursor)?;
-                redo(&mut state, commit)
-            }
+        let head = match (commit, &record.adopted) {
+            (Ok(Some(commit)), _) => redo(&mut state, commit),
             (Ok(None), Some(adopted)) => self.take_over(&mut state, &directory, adopted),
             (Ok(None), None) => Ok(None),
             (Err(error), _) => Err(error),
@@ -57,6 +63,25 @@ impl StandbyData {
         self.places.drop_generations(Some(record.generation))?;
         let indexes = self.open_indexes(&mut state);
         Generation::new(directory, state, indexes)
+    }
+
+    /// Adds the partitions of a growth that was committed just before a crash.
+    fn fit_layout(&self, head: &Head) -> Result<(), RestoreError> {
+        let (expected, found) = (self.config.partitions_count(), head.cursor.partition_count);
+        if expected < head.message_partitions {
+            return Err(RestoreError::PartitionCount { expected, found });
+        }
+        self.adopt_layout(&self.grown(found, head.message_partitions));
+        Ok(())
+    }
+
+    /// The number of a former primary's partitions that store messages.
+    fn spread_of(&self, adopted: &Adopted) -> u32 {
+        let routing = self.config.cluster.layout().routing;
+        match &adopted.marker {
+            Some(marker) => marker.message_partitions.unwrap_or(marker.partition_count),
+            None => routing.message_partitions.min(adopted.partition_count),
+        }
     }
 
     pub(super) fn open_partition(
@@ -113,12 +138,17 @@ impl StandbyData {
         directory: &Path,
         adopted: &Adopted,
     ) -> Result<Option<Head>, RestoreError> {
-        let mut handover = adopted.handover.as_ref();
+        // Its layout also has the partitions that were bootstrapped, and that no state counts yet.
+        let has_all = |(origin, _): &&(Origin, u64)| adopted.partition_count <= origin.partition_count;
+        let mut handover = adopted.handover.as_ref().filter(has_all);
         for (&id, partition) in &mut state.partitions {
             let fence = partition.overlay.get(&FENCE_KEY).map_err(failed(id))?;
             let fence = Fence::decode(fence.unwrap_or_default()).map_err(failed(id))?;
             handover =
                 handover.filter(|(_, revision)| fence.is_on() && fence.revision >= *revision);
+            if growth::is_awaiting(&partition.overlay).map_err(failed(id))? {
+                handover = None;
+            }
             if let Some(folders) = &self.folders {
                 partition.mark = folders.adopt(id, directory);
                 let indexed = partition.mark.map(|mark| mark.position);
@@ -127,14 +157,10 @@ impl StandbyData {
             let cleared = clear_checkpoints(&partition.overlay).map_err(failed(id))?;
             apply(&mut partition.overlay, cleared);
         }
-        let spread = adopted
-            .marker
-            .as_ref()
-            .and_then(|marker| marker.message_partitions);
         Ok(handover.map(|(origin, _)| Head {
             cursor: Cursor::at_branch(origin, adopted.partition_count),
             cluster_id: self.config.cluster_name.clone(),
-            message_partitions: spread.unwrap_or(adopted.partition_count),
+            message_partitions: self.spread_of(adopted),
             stage: Stage::Adopted,
         }))
     }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use skep_backup::journal::{Cursor, Moment};
 use skep_backup::{Cancel, Content, PartitionManifest, RestoreError, RestoreOptions};
 use skep_backup_service::content::SnapshotContent;
+use skep_config::BrokerConfig;
 use skep_data_dir::StandbyRecord;
 use tokio::runtime::Handle;
 use tokio::time::timeout;
@@ -16,9 +17,9 @@ use tracing::warn;
 
 use crate::in_place::Read;
 use crate::restore::journal::Bundles;
-use crate::restore::{Filling, kept_manifests, message_partitions};
+use crate::restore::{Filling, is_kept, manifests};
 use crate::standby::commit::{Head, Stage};
-use crate::standby::data::{StandbyData, lock};
+use crate::standby::data::{StandbyData, lock, partitions_of};
 use crate::standby::errors::disk;
 use crate::standby::generation::{Generation, State};
 use crate::standby::index::FollowedIndex;
@@ -33,13 +34,10 @@ impl StandbyData {
         cursor: &Cursor,
         cancel: Cancel,
     ) -> Result<(), RestoreError> {
-        self.check_count(cursor)?;
         let base = &moment.base.cluster;
-        assert_eq!(
-            base.partition_count, cursor.partition_count,
-            "no route adds partitions"
-        );
-        let manifests = kept_manifests(&self.config, &moment.base, self.config.partitions_count());
+        let grown = self.grown(cursor.partition_count, base.message_partitions());
+        let mut manifests = manifests(moment, grown.partitions_count());
+        manifests.retain(|one| is_kept(&grown, one.identity.partition));
         let is_kept = |id| manifests.iter().any(|one| one.identity.partition == id);
         let kept = base
             .partitions
@@ -52,15 +50,15 @@ impl StandbyData {
         let head = Head {
             cursor: cursor.clone(),
             cluster_id: base.cluster_id.clone(),
-            message_partitions: message_partitions(base),
+            message_partitions: base.message_partitions(),
             stage: Stage::Following,
         };
         let filled = self.fill(number, moment, &manifests, &cancel).await;
         self.blocking(move |data| {
-            let built = filled.and_then(|indexes| data.build(number, head, indexes));
+            let built = filled.and_then(|indexes| data.build(number, &grown, head, indexes));
             let swapped = built.and_then(|built| match cancel.is_cancelled() {
                 true => Err(RestoreError::Cancelled),
-                false => data.swap(number, built),
+                false => data.swap(number, built, &grown),
             });
             if let Err(error) = data.sweep() {
                 warn!(%error, "standby data that is no longer used cannot be deleted");
@@ -121,6 +119,7 @@ impl StandbyData {
     ) -> Result<Indexes, RestoreError> {
         let filling = Filling {
             partitions: manifests,
+            counted: moment.partition_count(),
             moment: moment.cut.map(|_| Arc::new(moment.clone())),
             store: &self.store,
             staging: &self.places.generation(number),
@@ -199,6 +198,7 @@ impl StandbyData {
     fn build(
         &self,
         number: u64,
+        grown: &BrokerConfig,
         head: Head,
         mut indexes: Indexes,
     ) -> Result<Generation, RestoreError> {
@@ -208,7 +208,7 @@ impl StandbyData {
             head: Some(head),
             ..State::default()
         };
-        for id in self.partitions() {
+        for id in partitions_of(grown) {
             let mut partition = self.open_partition(&directory, id)?;
             if let Some(folders) = self.folders.as_ref().filter(|_| !indexes.contains_key(&id)) {
                 match folders.begin(id, &partition.overlay) {
@@ -223,7 +223,7 @@ impl StandbyData {
         Ok(built)
     }
 
-    fn swap(&self, generation: u64, built: Generation) -> Result<(), RestoreError> {
+    fn swap(&self, generation: u64, built: Generation, grown: &BrokerConfig) -> Result<(), RestoreError> {
         self.record(|record| StandbyRecord {
             generation,
             adopted: None,
@@ -232,6 +232,7 @@ impl StandbyData {
         })?;
         let old = std::mem::replace(&mut *lock(&self.current), Arc::new(built));
         old.close();
-        Ok(())
+        self.adopt_layout(grown);
+        self.store_layout()
     }
 }

@@ -167,3 +167,9 @@ pub(super) fn shape(config: &BrokerConfig) -> String {
     let replicas: Vec<_> = replicas.collect();
     format!("{}/{} {replicas:?}", config.node_id, cluster.size())
 }
+
+/// Whether a shape only has further partitions.
+pub(super) fn extends(shape: &str, earlier: &str) -> bool {
+    let replicas = earlier.strip_suffix(']');
+    replicas.is_some_and(|replicas| shape.starts_with(replicas))
+}

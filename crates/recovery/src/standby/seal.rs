@@ -6,7 +6,6 @@
 
 use serde::Deserialize as _;
 use skep_backup::history::{Cause, Origin, Planner, Search, Timeline};
-use skep_backup::journal::Cursor;
 use skep_backup::{PartitionId, RestoreError, RestorePoint, RetryPolicy, StoreOwner, read_backup};
 use skep_data_dir::{
     IdentityFile, Incarnation, KeptIdentity, RestoreMarker, RoleChange, StandbyRecord,
@@ -14,14 +13,14 @@ use skep_data_dir::{
 use skep_engine::tables::checkpoint::Checkpoint;
 use skep_engine::tables::keys;
 use skep_partition::Bookkeeping;
-use skep_protocol::{CheckpointId, CutId, FEATURE_LEVEL_KEY, Position};
+use skep_protocol::{CheckpointId, CutId, FEATURE_LEVEL_KEY, Feature, Position};
 use skep_state::{Layer, Op, StateError};
 use skep_system::clock::now_ms;
 
 use crate::drill::{self, DrillError};
 use crate::restore::added::completion;
+use crate::restore::grown::mark_if_unannounced;
 use crate::restore::journal::{note_cut, put};
-use crate::restore::message_partitions;
 use crate::standby::commit::{Head, Stage};
 use crate::standby::data::{StandbyData, lock};
 use crate::standby::generation::{Partition, apply};
@@ -66,11 +65,11 @@ impl StandbyData {
         if lock(&self.record).change.is_some() {
             return Ok(());
         }
-        let origin = self.origin_of(timeline)?.clone();
+        let origin = origin_of(timeline)?.clone();
         self.keep_identity(timeline).await?;
         let timeline = timeline.clone();
         self.blocking(move |data| {
-            let (head, counter) = data.seal_state(&origin)?;
+            let (head, counter) = data.seal_state(&timeline, &origin)?;
             let marker = RestoreMarker {
                 partitions: data.partitions().into_iter().map(PartitionId).collect(),
                 // The store may not have the primary's latest floor.
@@ -85,10 +84,14 @@ impl StandbyData {
     /// Records that the broker starts next as a replica without data of the cluster whose log began
     /// in this timeline. Its marker keeps it from beginning an empty partition.
     pub async fn join_empty(&self, timeline: &Timeline) -> Result<(), RestoreError> {
-        let backup = self.origin_of(timeline)?.backup_id;
+        let backup = origin_of(timeline)?.backup_id;
         let base = read_backup(&*self.store, backup, &RetryPolicy::never()).await;
+        let level = Feature::ClusterScaling.level().0;
+        let is_scalable = self.is_scalable()
+            || (base.iter().flat_map(|(_, manifests)| manifests))
+                .any(|one| one.identity.state_version >= level);
         let (cluster_id, spread) = match (base, self.current().head()) {
-            (Ok((base, _)), _) => (base.cluster_id.clone(), message_partitions(&base)),
+            (Ok((base, _)), _) => (base.cluster_id.clone(), base.message_partitions()),
             // Retention may have deleted that backup. All related timelines spread messages alike.
             (Err(_), Some(head)) => (head.cluster_id, head.message_partitions),
             (Err(error), None) => {
@@ -97,31 +100,39 @@ impl StandbyData {
                 let (base, _) =
                     read_backup(&*self.store, latest.ok_or(error)?, &RetryPolicy::default())
                         .await?;
-                (base.cluster_id.clone(), message_partitions(&base))
+                (base.cluster_id.clone(), base.message_partitions())
             }
         };
         let (marker, timeline) = (self.marker(timeline, cluster_id, spread)?, timeline.clone());
         self.blocking(move |data| {
             // An interrupted seal may have left it.
             KeptIdentity::remove(&data.places.data)?;
+            data.fit_timeline(&timeline, spread, is_scalable)?;
             data.record_seal(&timeline, marker)
         })
         .await
     }
 
-    fn origin_of<'a>(&self, timeline: &'a Timeline) -> Result<&'a Origin, RestoreError> {
-        let (number, configured) = (timeline.number, self.config.partitions_count());
-        match &timeline.origin {
-            Some(origin) if origin.partition_count == configured => Ok(origin),
-            Some(Origin {
-                partition_count, ..
-            }) => Err(RestoreError::Internal(format!(
-                "timeline {number} has {partition_count} partitions, but this broker has {configured}. Set partitionsCount to {partition_count}"
-            ))),
-            None => Err(RestoreError::Internal(format!(
-                "timeline {number} has no branch point"
-            ))),
+    /// Gives the layout the partitions with which a timeline begins, durably.
+    fn fit_timeline(
+        &self,
+        timeline: &Timeline,
+        spread: u32,
+        is_scalable: bool,
+    ) -> Result<(), RestoreError> {
+        let (number, count) = (timeline.number, origin_of(timeline)?.partition_count);
+        let present = self.config.partitions_count();
+        if present > count || present < count && !is_scalable {
+            let advice = match self.config.cluster.layout().version {
+                0 => format!("Set partitionsCount to {count}"),
+                _ => format!("Stop it, move the content of its data directory aside, and start it with partitionsCount={count}"),
+            };
+            return Err(RestoreError::Internal(format!(
+                "timeline {number} has {count} partitions, but this broker has {present}. {advice}"
+            )));
         }
+        self.adopt_layout(&self.grown(count, spread));
+        self.store_layout()
     }
 
     /// The marker of a directory without partitions.
@@ -131,7 +142,7 @@ impl StandbyData {
         cluster_id: String,
         spread: u32,
     ) -> Result<RestoreMarker, RestoreError> {
-        let origin = self.origin_of(timeline)?;
+        let origin = origin_of(timeline)?;
         let incarnation = Incarnation::deserialize(&serde_json::json!(timeline.incarnation));
         let invalid = |error| {
             RestoreError::Internal(format!(
@@ -177,7 +188,7 @@ impl StandbyData {
     }
 
     /// Writes the last pairs to the stores. Returns the head, and the highest key counter.
-    fn seal_state(&self, origin: &Origin) -> Result<(Head, u64), RestoreError> {
+    fn seal_state(&self, timeline: &Timeline, origin: &Origin) -> Result<(Head, u64), RestoreError> {
         let generation = self.current();
         let (mut writer, head) = generation.writer()?;
         if !head.cursor.is_at(origin) {
@@ -188,11 +199,15 @@ impl StandbyData {
         if head.stage == Stage::Adopted {
             return Err(generation.give_up("it still has the bookkeeping of a primary"));
         }
+        self.fit_timeline(timeline, head.message_partitions, self.is_scalable())?;
+        if generation.state().partitions.len() < self.partitions().len() {
+            return Err(generation.give_up("the promotion has added partitions"));
+        }
         let (mut all, mut counter) = (Vec::new(), 0);
         for (&id, partition) in &generation.state().partitions {
             let fault = generation.fault(id);
             counter = counter.max(keys::given(&partition.overlay).map_err(&fault)?);
-            all.push(last_writes((id, partition), &head.cursor, origin).map_err(fault)?);
+            all.push(last_writes((id, partition), &head, origin).map_err(fault)?);
         }
         let mut state = generation.state_mut();
         state.head = None;
@@ -214,10 +229,16 @@ impl StandbyData {
     }
 }
 
+fn origin_of(timeline: &Timeline) -> Result<&Origin, RestoreError> {
+    let missing = || format!("timeline {} has no branch point", timeline.number);
+    let origin = timeline.origin.as_ref();
+    origin.ok_or_else(|| RestoreError::Internal(missing()))
+}
+
 /// Replaces everything that depends on the loaded backup with neutral values.
 fn last_writes(
     (id, partition): (u32, &Partition),
-    cursor: &Cursor,
+    head: &Head,
     origin: &Origin,
 ) -> Result<(Layer, Bookkeeping), StateError> {
     let (mut writes, mut applied) = (
@@ -236,10 +257,13 @@ fn last_writes(
     if origin.cut != 0 {
         note_cut(&mut writes, CutId(origin.cut));
     }
-    if id > cursor.partition_count {
+    if id > head.cursor.partition_count {
         for (key, op) in completion(&partition.overlay)? {
             writes.write(key, op);
         }
+    } else if id > head.message_partitions && applied.position == 0 {
+        // A partition that a restore has added begins at the position of partition 1.
+        mark_if_unannounced(&partition.overlay, &mut writes)?;
     }
     Ok((writes, applied))
 }

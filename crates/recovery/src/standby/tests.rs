@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod archive;
+mod growth;
 
 use std::fs;
 use std::sync::Arc;
@@ -43,15 +44,20 @@ struct Site {
 
 impl Site {
     async fn new() -> Site {
+        let site = Site::empty();
+        let frozen = archive::fill(&site.store).await;
+        Site { frozen, ..site }
+    }
+
+    fn empty() -> Site {
         let faults = Arc::new(FaultyBlobStore::new(
             Arc::new(MemoryBlobStore::new()),
             Plan::None,
         ));
-        let store: BlobRef = Arc::<FaultyBlobStore>::clone(&faults);
         Site {
-            frozen: archive::fill(&store).await,
+            store: Arc::<FaultyBlobStore>::clone(&faults),
+            frozen: Default::default(),
             faults,
-            store,
             directory: tempfile::tempdir().unwrap(),
         }
     }

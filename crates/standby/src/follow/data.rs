@@ -28,6 +28,16 @@ pub trait Data: Send + Sync + 'static {
         true
     }
 
+    /// Whether it can add the partitions with which a timeline begins. It always follows a growth.
+    fn can_grow(&self) -> bool {
+        false
+    }
+
+    /// The number of partitions in its layout, unless that is the configured one.
+    fn grown_count(&self) -> Option<u32> {
+        None
+    }
+
     /// Applies a step that begins at the cursor, and keeps a frozen view at each checkpoint.
     fn advance<'a>(&'a self, step: &'a Step) -> BoxFuture<'a, Result<(), RestoreError>>;
 

@@ -22,7 +22,7 @@ use super::status::{Phase, Status};
 /// What a follower needs to know of its broker.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// Number of partitions of the standby cluster.
+    /// Number of partitions with which the standby has started.
     pub partition_count: u32,
     /// The latest version of the state that the broker reads.
     pub state_version_max: u32,
@@ -251,16 +251,24 @@ impl Follower {
             _ => {}
         }
         let search = Search {
-            partition_count: self.0.settings.partition_count,
+            partition_count: self.partition_count(),
             state_version_max: self.0.settings.state_version_max,
             now_ms: self.0.clock.now_ms(),
             retry: RetryPolicy::never(),
         };
-        Ok(Planner::new(
-            &*self.0.store,
-            Recorded::clone(&view.recorded),
-            search,
-        ))
+        let planner = Planner::new(&*self.0.store, Recorded::clone(&view.recorded), search);
+        Ok(planner.growing(self.0.data.can_grow()))
+    }
+
+    /// The present number of the standby's partitions.
+    pub(super) fn partition_count(&self) -> u32 {
+        self.grown_count()
+            .unwrap_or(self.0.settings.partition_count)
+    }
+
+    /// See [`Data::grown_count`].
+    pub fn grown_count(&self) -> Option<u32> {
+        self.0.data.grown_count()
     }
 
     /// Returns false if the change no longer applies.

@@ -68,7 +68,7 @@ impl Follower {
             return Ok(true);
         }
         let (mut any, mut all, retry) = (false, true, RetryPolicy::never());
-        for id in 1..=self.0.settings.partition_count {
+        for id in 1..=self.partition_count() {
             if data.has_partition(id) {
                 let found = JournalName::all(&*self.0.store, log, PartitionId(id), &retry).await?;
                 any |= !found.is_empty();

@@ -24,7 +24,7 @@ pub struct Point {
     pub timeline: u32,
     /// Its time, in epoch milliseconds.
     pub time_ms: u64,
-    /// Number of partitions of its log.
+    /// Number of partitions that its log has there.
     pub partition_count: u32,
     /// The latest cut that any partition of its log has archived.
     pub newest_ms: u64,

@@ -13,8 +13,6 @@ use crate::sites::limits::HOLD;
 pub struct Planned {
     /// The restore point.
     pub point: Point,
-    /// Number of partitions of its log.
-    pub partition_count: u32,
     /// Up to when the store has work, in epoch milliseconds.
     pub newest_ms: u64,
     /// What it leaves out.
@@ -54,12 +52,13 @@ pub trait Local: Send + Sync + 'static {
     fn seal<'a>(&'a self, timeline: &'a Timeline) -> BoxFuture<'a, Result<bool, RestoreError>>;
 }
 
-fn point(origin: Origin, time_ms: u64) -> Point {
+fn point(origin: Origin, time_ms: u64, partition_count: u32) -> Point {
     Point {
         log: origin.from.unwrap_or_default(),
         backup_id: origin.backup_id.0,
         cut: origin.cut,
         time_ms,
+        partition_count,
     }
 }
 
@@ -74,7 +73,11 @@ impl Local for Follower {
             "the state lacks the users and rights that a restore of the primary has kept";
         Report {
             token: String::new(),
-            point: status.cursor.map(|at| point(at.origin(0), at.time_ms)),
+            point: status.cursor.map(|at| {
+                // It keeps the partitions of a growth that the primary has gone back before.
+                let count = at.partition_count.max(self.grown_count().unwrap_or(0));
+                point(at.origin(0), at.time_ms, count)
+            }),
             mismatch: mismatch.or(status.awaits_identity.then(|| identity.to_owned())),
             needs_store: self.is_adopted(),
             problem: status.problem,
@@ -112,8 +115,7 @@ impl Local for Follower {
         Box::pin(async move {
             let found = Follower::plan(self, wanted).await?;
             Ok(Planned {
-                point: point(found.origin, found.time_ms),
-                partition_count: found.partition_count,
+                point: point(found.origin, found.time_ms, found.partition_count),
                 newest_ms: found.newest_ms,
                 notes: found.notes,
             })

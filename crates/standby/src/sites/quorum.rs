@@ -1,9 +1,10 @@
 //! The brokers of a standby site that take part in a role change.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use futures::future::join_all;
 use skep_admin::RequestError;
+use skep_admin::layout::{Layout, PARTITIONS_MAX};
 use skep_admin::standby_steps::{Point, Report, Step};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -21,7 +22,8 @@ pub(super) fn is_at(report: &Report, point: &Point) -> bool {
 /// The brokers that have data and have answered every step so far.
 pub(super) struct Quorum<'a> {
     peers: &'a dyn Peers,
-    replicas: &'a [Vec<u32>],
+    /// The site's layout, with the partitions of every point that was asked for or reported.
+    layout: Layout,
     pub(super) reports: BTreeMap<u32, Report>,
     /// The others, with the reason.
     absent: BTreeMap<u32, String>,
@@ -31,16 +33,14 @@ impl<'a> Quorum<'a> {
     /// Has all brokers of the site execute a step.
     pub(super) async fn gather(
         peers: &'a dyn Peers,
-        replicas: &'a [Vec<u32>],
+        layout: &Layout,
         step: Step,
     ) -> Quorum<'a> {
-        let brokers: BTreeSet<u32> = replicas.iter().flatten().copied().collect();
         let mut quorum = Quorum {
             peers,
-            replicas,
-            reports: brokers
-                .into_iter()
-                .map(|id| (id, Report::default()))
+            layout: layout.clone(),
+            reports: (layout.brokers.iter())
+                .map(|id| (*id, Report::default()))
                 .collect(),
             absent: BTreeMap::new(),
         };
@@ -74,6 +74,21 @@ impl<'a> Quorum<'a> {
                 }
             }
         }
+        let wanted = match &step {
+            Step::Reach(point) => Some(point),
+            _ => None,
+        };
+        let counts = self.points().chain(wanted).map(|at| at.partition_count);
+        let count = counts.max().unwrap_or(0).min(PARTITIONS_MAX);
+        self.layout = self.layout.clone().with_partitions(count);
+    }
+
+    /// A point with all partitions that the brokers have, so that they begin the same cluster.
+    pub(super) fn with_partitions(&self, point: &Point) -> Point {
+        Point {
+            partition_count: self.layout.partition_count().max(point.partition_count),
+            ..point.clone()
+        }
     }
 
     /// Leaves out the brokers for which there is a reason.
@@ -87,14 +102,12 @@ impl<'a> Quorum<'a> {
     }
 
     /// The first partition of whose replicas no majority has this property.
-    pub(super) fn short_of(&self, counts: impl Fn(&Report) -> bool) -> Option<usize> {
+    pub(super) fn short_of(&self, counts: impl Fn(&Report) -> bool) -> Option<u32> {
         let counts = |id: &&u32| self.reports.get(id).is_some_and(&counts);
         let is_short =
             |replicas: &Vec<u32>| replicas.iter().filter(counts).count() * 2 <= replicas.len();
-        self.replicas
-            .iter()
-            .position(is_short)
-            .map(|index| index + 1)
+        let mut all = self.layout.placement.iter();
+        all.find_map(|(partition, replicas)| is_short(replicas).then_some(*partition))
     }
 
     /// Fails unless every partition has a quorum, and no broker doubts its state or `force` is set.

@@ -7,6 +7,7 @@ mod switchover;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use skep_admin::layout::Layout;
 use skep_admin::standby::{ChangeOutcome, ChangeReport, RoleChange};
 use skep_admin::standby_steps::{Point, Report, Step};
 use skep_admin::{Promote, Reply, RequestError, Switchover};
@@ -39,8 +40,8 @@ pub struct SiteOptions {
     pub place: String,
     /// Identifies its data.
     pub token: String,
-    /// The brokers of each partition, from partition 1.
-    pub replicas: Vec<Vec<u32>>,
+    /// The layout with which it has started. A growth adds partitions to it.
+    pub layout: Layout,
     /// How far it stays behind.
     pub delay: Duration,
     /// The lease that it observes as a primary.
@@ -220,7 +221,7 @@ impl Site {
     }
 
     async fn gather(&self, step: Step) -> Quorum<'_> {
-        Quorum::gather(&*self.peers, &self.options.replicas, step).await
+        Quorum::gather(&*self.peers, &self.options.layout, step).await
     }
 
     async fn plan(&self, wanted: Wanted) -> Result<Planned, String> {
@@ -242,10 +243,12 @@ impl Site {
 
     /// What is lost when this site's settings replace the primary's.
     fn consequences(&self, history: &History, planned: &Planned) -> Vec<String> {
-        let (old, new) = (planned.partition_count, self.options.replicas.len());
+        let own = self.local.report().point;
+        let new = own.map_or(0, |own| self.origin(&own).partition_count);
+        let old = planned.point.partition_count;
         let mut notes = Vec::new();
-        if new > old as usize {
-            notes.push(format!("The number of partitions grows from {old} to {new}, which cannot be reversed. The old primary and other standbys can neither follow nor take over until they have partitionsCount={new}"));
+        if new > old {
+            notes.push(format!("The number of partitions grows from {old} to {new}, which cannot be reversed. Below feature level 4, the old primary and other standbys can neither follow nor take over until they have partitionsCount={new}"));
         }
         if self.options.lease.is_none() && history.current().is_some_and(|one| one.lease_ms > 0) {
             notes.push("Unlike the old primary, this site will run without a lease: zeebe.broker.standby.lease is not set here".to_owned());
@@ -258,7 +261,7 @@ impl Site {
             backup_id: BackupId(point.backup_id),
             cut: point.cut,
             from: Some(point.log.clone()),
-            partition_count: self.options.replicas.len() as u32,
+            partition_count: (self.options.layout.partition_count()).max(point.partition_count),
         }
     }
 

@@ -177,7 +177,7 @@ impl Facts {
                 Goal::At(origin) => self.at_origin(origin, 0)?,
             };
             let Some(route) = route else { continue };
-            let partitions = self.checkpoint(route.base)?.map_or(0, |one| one.partitions);
+            let partitions = route.partitions;
             let adds = matches!(&waypoint, Goal::At(origin) if origin.partition_count > partitions);
             return Ok((waypoint == *goal || adds).then_some(route));
         }

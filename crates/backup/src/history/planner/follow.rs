@@ -1,9 +1,10 @@
 //! The planner's answers for a standby, which starts from a cursor instead of a backup.
 
 use futures::{StreamExt, TryStreamExt, stream};
-use skep_protocol::Index;
+use skep_protocol::{Feature, Index};
 
 use super::Planner;
+use crate::history::plan::Route;
 use crate::history::plan::goal::{Goal, Heading};
 use crate::history::timeline::{Origin, Timeline};
 use crate::ids::PartitionId;
@@ -14,7 +15,7 @@ use crate::journal::moment::Moment;
 use crate::journal::recent::Segments;
 use crate::journal::survey::Until;
 use crate::journal::{Cursor, JournalName, RecentSegments, Step, find_end};
-use crate::limits::MANIFEST_READS;
+use crate::limits::{MANIFEST_READS, PARTITIONS_MAX};
 use crate::restore_error::RestoreError;
 
 /// What follows a cursor on the route to a goal.
@@ -43,6 +44,27 @@ pub struct Rebase {
 }
 
 impl Planner<'_> {
+    /// For a standby that can add any partitions that its route needs. Others only follow a growth.
+    #[must_use]
+    pub fn growing(self, grows: bool) -> Self {
+        Planner { grows, ..self }
+    }
+
+    /// The number of partitions that a standby accepts at the end of a route. One with fewer than
+    /// the primary has ever had is misconfigured.
+    fn partitions_max(&self, route: &Route) -> u32 {
+        let base = &self.backups[&route.base].cluster;
+        let is_scalable = |one: &crate::PartitionSummary| {
+            one.identity.state_version >= Feature::ClusterScaling.level().0
+        };
+        let may_have_grown =
+            route.partitions > base.partition_count || base.partitions.iter().any(is_scalable);
+        match may_have_grown && base.message_partitions() <= self.search.partition_count {
+            true => PARTITIONS_MAX,
+            false => self.search.partition_count,
+        }
+    }
+
     /// The goal of a standby that follows up to this time. It is never in a timeline before that of
     /// the cursor, or in one that began with unrelated data. `None` if the history is empty.
     pub fn goal(&self, cursor: Option<&Cursor>, time_ms: u64) -> Option<Goal> {
@@ -84,8 +106,8 @@ impl Planner<'_> {
         let origin = entered.and_then(|first| first.origin.as_ref());
         let found = origin.map_or(0, |origin| origin.partition_count);
         let found = found.max(cursor.partition_count);
-        let expected = self.search.partition_count;
-        if found > expected {
+        let expected = self.search.partition_count.max(cursor.partition_count);
+        if found > expected && !self.grows {
             return Err(RestoreError::PartitionCount { expected, found });
         }
         let until = waypoint.until();
@@ -104,7 +126,7 @@ impl Planner<'_> {
                     log: log.to_owned(),
                     cut: stretch.cut.0,
                     time_ms: floor_ms.max(stretch.cut.0.unsigned_abs()),
-                    partition_count: found,
+                    partition_count: stretch.parts.len() as u32,
                     marks,
                     ..cursor.clone()
                 };
@@ -113,6 +135,7 @@ impl Planner<'_> {
                 Next::Step(Step {
                     from,
                     to,
+                    initial_count: found,
                     stretch,
                     recent,
                 })
@@ -160,7 +183,8 @@ impl Planner<'_> {
                 .await?;
         }
         let Some(route) = route else { return Ok(None) };
-        let moment = self.moment(route)?;
+        let expected = self.partitions_max(&route);
+        let moment = self.moment_within(route, expected)?;
         let marks = match moment.stretches.last() {
             Some(stretch) => match self.segments(recent).marks(stretch).await {
                 Ok(marks) => marks,
@@ -202,7 +226,7 @@ impl Planner<'_> {
             base,
             cut: moment.cut.unwrap_or_default().0,
             time_ms: moment.time_ms,
-            partition_count: moment.base.cluster.partition_count,
+            partition_count: moment.partition_count(),
             kept_identity: None,
             marks: marks.or_else(of_base).unwrap_or_default(),
         };
@@ -316,7 +340,7 @@ impl Planner<'_> {
     pub async fn origin(&mut self, cursor: &Cursor) -> Result<Origin, RestoreError> {
         Ok(Origin {
             backup_id: self.solve(&|facts| facts.base_of(cursor)).await?,
-            ..cursor.origin(self.search.partition_count)
+            ..cursor.origin(self.search.partition_count.max(cursor.partition_count))
         })
     }
 

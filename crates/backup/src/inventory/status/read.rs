@@ -11,11 +11,12 @@ use crate::format::layout::BackupObject;
 use crate::format::manifest::{ClusterManifest, PartitionManifest, PartitionSummary};
 use crate::format::marker::{is_deleted, read_failed, read_started};
 use crate::ids::{BackupId, PartitionId};
-use crate::limits::MANIFEST_READS;
+use crate::journal::growth::COUNTING;
+use crate::limits::{MANIFEST_READS, PARTITIONS_MAX};
 use crate::retry::RetryPolicy;
 
-/// The status of one backup. `partition_count` is the configured number; if a backup that is not
-/// whole has a different one, the greater number is shown. A damaged manifest is an error.
+/// The status of one backup. `partition_count` is the present number, which is assumed until
+/// partition 1 has stored its own. A damaged manifest is an error.
 pub async fn read_status(
     store: &dyn BlobStore,
     backup: BackupId,
@@ -101,7 +102,8 @@ pub(super) async fn status_of(
     Ok(BackupStatus::aggregate(backup, details))
 }
 
-/// How many partitions a backup without a cluster manifest should have.
+/// How many partitions a backup without a cluster manifest should have. Partition 1 decides: one
+/// that it does not count yet may have taken the checkpoint too.
 async fn expected_partitions(
     store: &dyn BlobStore,
     backup: BackupId,
@@ -109,18 +111,18 @@ async fn expected_partitions(
     partition_count: u32,
     retry: &RetryPolicy,
 ) -> Result<u32, BackupError> {
+    let first = if objects.contains(&BackupObject::Manifest(COUNTING)) {
+        let read = PartitionManifest::read(store, backup, COUNTING, retry).await?;
+        read.map(|(manifest, _)| manifest.identity)
+    } else if objects.contains(&BackupObject::Started(COUNTING)) {
+        let read = read_started(store, backup, COUNTING, retry).await?;
+        read.map(|started| started.identity)
+    } else {
+        None
+    };
     let there = objects.iter().filter_map(|object| object.partition());
-    let highest = there.map(|partition| partition.0).max().unwrap_or(0);
-    let is_done = |number| objects.contains(&BackupObject::Manifest(PartitionId(number)));
-    if highest == 0 || !(1..=highest).all(is_done) {
-        return Ok(highest.max(partition_count));
-    }
-    // Either these are all, whatever the cluster has now, or the others have not begun.
-    let read = PartitionManifest::read(store, backup, PartitionId(1), retry).await?;
-    let own = read.map_or(partition_count, |(manifest, _)| {
-        manifest.identity.partition_count
-    });
-    Ok(highest.max(own))
+    let assumed = there.fold(partition_count, |count, one| count.max(one.0));
+    Ok(first.map_or(assumed, |first| first.partition_count.min(PARTITIONS_MAX)))
 }
 
 async fn partition_status(
@@ -186,25 +188,20 @@ async fn partition_status(
     })
 }
 
-/// The cluster manifest computed from the partition manifests, if all of them exist.
+/// The cluster manifest computed from the partition manifests, if all that partition 1 counts exist.
 pub(crate) async fn gather(
     store: &dyn BlobStore,
     backup: BackupId,
     objects: &[BackupObject],
     retry: &RetryPolicy,
 ) -> Result<Option<ClusterManifest>, BackupError> {
-    let partitions: Vec<PartitionId> = objects
-        .iter()
-        .filter_map(|object| match object {
-            BackupObject::Manifest(partition) => Some(*partition),
-            _ => None,
-        })
-        .collect();
-    let Some(first) = partitions.first() else {
+    let has = |partition: &PartitionId| objects.contains(&BackupObject::Manifest(*partition));
+    if !has(&COUNTING) {
         return Ok(None);
-    };
-    let first = summary(store, backup, *first, retry).await?;
-    if partitions.len() < first.identity.partition_count as usize {
+    }
+    let first = summary(store, backup, COUNTING, retry).await?;
+    let partitions = Vec::from_iter((1..=first.identity.partition_count).map(PartitionId));
+    if !partitions.iter().all(has) {
         return Ok(None);
     }
     let summaries =

@@ -19,7 +19,7 @@ use crate::ids::{BackupId, PartitionId};
 use crate::journal::listing::{NO_END, list_before, list_from, list_page};
 use crate::journal::names::{JournalName, SegmentName, cover};
 use crate::journal::segment::Segment;
-use crate::limits::TIMELINES_MAX;
+use crate::limits::{PARTITIONS_MAX, TIMELINES_MAX};
 use crate::retry::RetryPolicy;
 
 pub(super) struct ArchiveCopy<'a> {
@@ -96,7 +96,11 @@ impl ArchiveCopy<'_> {
                 .first_of(log)
                 .and_then(|first| first.origin.as_ref());
             let count = origin.map_or(0, |origin| origin.partition_count as usize);
-            for at in 0..count.max(manifests.len()) {
+            let mut count = count.max(manifests.len());
+            for at in 0..PARTITIONS_MAX as usize {
+                if at >= count {
+                    break;
+                }
                 let checkpoint = manifests.get(at).and_then(|one| one.log.as_ref());
                 let checkpoint = checkpoint.filter(|one| one.timeline == **log);
                 let all =
@@ -119,7 +123,8 @@ impl ArchiveCopy<'_> {
                         None if continued.contains(log) => 0,
                         None => required,
                     };
-                    self.journal(journal, from, required, report).await?;
+                    let grown = self.journal(journal, from, required, report).await?;
+                    count = count.max(grown as usize);
                 }
             }
         }
@@ -127,20 +132,22 @@ impl ArchiveCopy<'_> {
     }
 
     /// Copies what the other store lacks or has damaged. Segments before the index `required` are
-    /// left out if they are damaged or trimmed: the backup does not depend on them.
+    /// left out if they are damaged or trimmed: the backup does not depend on them. Returns the
+    /// number of partitions after the last growth among them, or 0.
     async fn journal(
         &self,
         journal: &JournalName,
         from: u64,
         required: u64,
         report: &mut CopyReport,
-    ) -> Result<(), CopyError> {
+    ) -> Result<u32, CopyError> {
         let ours = list_from(&**self.from, journal, (from, NO_END), self.retry)
             .await
             .map_err(CopyError::source)?;
         let Some(oldest) = ours.names.first().map(|name| name.first) else {
-            return Ok(());
+            return Ok(0);
         };
+        let grown = ours.names.iter().filter_map(|name| name.grows_to).max();
         let theirs = list_from(
             &**self.to,
             journal,
@@ -190,7 +197,7 @@ impl ArchiveCopy<'_> {
         theirs.names.sort_unstable();
         report.gaps += gaps(&theirs.names).len().saturating_sub(known) as u64;
         report.has_archive = true;
-        Ok(())
+        Ok(grown.unwrap_or(0))
     }
 
     async fn segment(&self, journal: &JournalName, name: SegmentName) -> Result<u64, CopyError> {

@@ -44,6 +44,12 @@ pub fn promotion(origin: &Origin) -> Timeline {
 
 /// Stores backup 7 and the archive. Returns the states at checkpoint 8.
 pub async fn fill(store: &BlobRef) -> [Pairs; 2] {
+    begin(store).await;
+    [partition(store, 1).await, partition(store, 2).await]
+}
+
+/// Records the first timeline.
+pub async fn begin(store: &BlobRef) {
     let (retry, now) = (RetryPolicy::never(), BEGAN as u64 - 1);
     let owner = StoreOwner {
         cluster: "test".to_owned(),
@@ -57,7 +63,6 @@ pub async fn fill(store: &BlobRef) -> [Pairs; 2] {
         .begin(&**store, first, owner, &retry)
         .await
         .unwrap();
-    [partition(store, 1).await, partition(store, 2).await]
 }
 
 pub async fn back_up_checkpoint(store: &BlobRef, states: [Pairs; 2]) {

@@ -90,7 +90,8 @@ impl Site {
             .await
             .map_err(refused)?;
         response.send_modify(|report| report.brokers = quorum.brokers());
-        self.record(request, recorded, &planned.point, quorum.tokens(), response)
+        let point = quorum.with_partitions(&planned.point);
+        self.record(request, recorded, &point, quorum.tokens(), response)
             .await
     }
 
@@ -264,7 +265,7 @@ impl Site {
             .filter(|point| quorum.short_of(|one| is_at(one, point)).is_none());
         let point = shared
             .max_by_key(|point| (point.time_ms, point.backup_id))
-            .cloned();
+            .map(|point| quorum.with_partitions(point));
         let point = point.ok_or_else(|| refused("no quorum of its brokers is at the same restore point, and they cannot move without the store"))?;
         if !request.force
             && let Ok(Ok(head)) = timeout(POLL_TIMEOUT, self.revisions.head()).await

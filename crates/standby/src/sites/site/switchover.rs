@@ -198,6 +198,7 @@ impl Exchange<'_> {
             };
             quorum.reach(&point, false).await?;
         }
+        let point = quorum.with_partitions(&point);
         let (timeline, owner) =
             site.timeline(Cause::Switchover, self.id.clone(), &point, quorum.tokens());
         site.progress("waiting for the primary's decision");

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::future::{BoxFuture, FutureExt, ready};
 use skep_admin::standby::ChangeReport;
+use skep_admin::layout::Layout;
 use skep_admin::standby_steps::{Point, Report, Step};
 use skep_admin::{Promote, Reply, RequestError, Switchover};
 use skep_backup::history::{Cause, Head, History, Origin, Recorded, Timeline, Wanted};
@@ -123,6 +124,7 @@ struct Counter(Arc<Shared>, Mutex<i64>);
 
 pub fn point(cut: i64) -> Point {
     Point {
+        partition_count: 1,
         log: LOG.to_owned(),
         backup_id: 1,
         cut,
@@ -155,7 +157,6 @@ impl Local for Counter {
         facts.fenced_plans += u32::from(facts.fence.is_on());
         let point = point(facts.archived);
         let planned = Planned {
-            partition_count: 1,
             newest_ms: point.time_ms,
             point,
             notes: Vec::new(),
@@ -295,7 +296,7 @@ impl World {
                 cluster: name.to_owned(),
                 place: String::new(),
                 token: format!("{name}-{id}"),
-                replicas: vec![vec![0, 1, 2]],
+                layout: Layout::round_robin(1, 3, 3),
                 delay: Duration::ZERO,
                 lease: None,
             };
