@@ -21,7 +21,9 @@ use skep_gateway::Brokers as _;
 use skep_partition::{Event, FrozenBackup, Inbox};
 use skep_protocol::node_message::{BackupStep, NodeAnswer, NodeRequest};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
-use skep_protocol::{CheckpointId, CheckpointIntent, Command, Key, NodeId, PartitionId, Position, values};
+use skep_protocol::{
+    CheckpointId, CheckpointIntent, Command, Key, NodeId, PartitionId, Position, values,
+};
 use skep_state::FlushTicket;
 use skep_system::clock::now_ms;
 use tokio::time::{sleep, timeout};
@@ -106,7 +108,9 @@ impl PartitionBackups {
         });
         self.begun.insert(id, begun);
         if upload.backup.partition == DEPLOYMENT_PARTITION {
-            self.settings.runtime.spawn(Arc::clone(&upload).involve_added());
+            self.settings
+                .runtime
+                .spawn(Arc::clone(&upload).involve_added());
         }
         self.settings.runtime.spawn(async move {
             let result = Arc::clone(&upload).run().await;

@@ -16,8 +16,8 @@ use futures::future::join_all;
 use skep_backup::history::{Plan, Planner, Search, key_ceiling};
 use skep_backup::journal::Moment;
 use skep_backup::{
-    Cancel, Content, PartitionId, PartitionManifest, Progress, RestorableBackup,
-    RestoreError, RestoreOptions, RestorePoint, RetryPolicy, restore_partition,
+    Cancel, Content, PartitionId, PartitionManifest, Progress, RestorableBackup, RestoreError,
+    RestoreOptions, RestorePoint, RetryPolicy, restore_partition,
 };
 use skep_blob::BlobRef;
 use skep_config::BrokerConfig;

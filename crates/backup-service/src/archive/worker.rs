@@ -9,7 +9,8 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use skep_backup::journal::{
-    CommittedLog, ContinueError, Continued, FIRST_OF_EMPTY, JournalWriter, LogHash, LogPlace, append,
+    CommittedLog, ContinueError, Continued, FIRST_OF_EMPTY, JournalWriter, LogHash, LogPlace,
+    append,
 };
 use skep_backup::{BackupError, RetryPolicy};
 use skep_config::ContinuousConfig;

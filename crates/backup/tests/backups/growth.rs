@@ -24,7 +24,9 @@ fn logs() -> Vec<Log> {
     let log = |(id, begin): (u32, i64)| {
         let mut log = Log::new(id);
         log.lead(begin - 1);
-        (begin..=16_000).step_by(1_000).for_each(|time| log.record(time));
+        (begin..=16_000)
+            .step_by(1_000)
+            .for_each(|time| log.record(time));
         log
     };
     let mut logs = Vec::from_iter((1..).zip(begins).map(log));
@@ -49,7 +51,9 @@ async fn begin(store: &BlobRef, timeline: Timeline) {
         place: String::new(),
         revision: None,
     };
-    let recorded = Recorded::read(&**store, 0, &RetryPolicy::never()).await.unwrap();
+    let recorded = Recorded::read(&**store, 0, &RetryPolicy::never())
+        .await
+        .unwrap();
     let retry = RetryPolicy::never();
     let begun = recorded.begin(&**store, timeline, owner, &retry).await;
     begun.unwrap();
@@ -214,7 +218,12 @@ async fn an_undone_growth_leaves_no_records_to_its_successor() {
 #[tokio::test]
 async fn a_copy_has_the_archives_of_added_partitions() {
     let ((from, _), to) = (cluster(4).await, store().1);
-    let options = CopyOptions::default();
+    let options = CopyOptions {
+        parallelism: 2,
+        holder: "copy".to_owned(),
+        now_ms: 1_000,
+        retry: RetryPolicy::never(),
+    };
     let copied = copy_backup(&from, &to, BackupId(7), &support::Silent, &options);
     copied.await.unwrap();
     let moment = find(&to, Wanted::Newest).await;
@@ -250,10 +259,14 @@ async fn a_backup_has_the_partitions_that_the_first_counts() {
             let status = read_status(&*store, id, present, 0, &RetryPolicy::never()).await;
             assert_eq!(status.unwrap().state, expected, "{backup} {partition}");
         }
-        let cluster = complete_backup(&*store, id, &RetryPolicy::never()).await.unwrap();
+        let cluster = complete_backup(&*store, id, &RetryPolicy::never())
+            .await
+            .unwrap();
         assert_eq!(cluster.is_some(), expected == Completed);
     }
-    let listed = list_backups(&*store, 4, 0, &RetryPolicy::never()).await.unwrap();
+    let listed = list_backups(&*store, 4, 0, &RetryPolicy::never())
+        .await
+        .unwrap();
     let listed = Vec::from_iter(listed.iter().map(|it| (it.state, it.details.len())));
     assert_eq!(listed, [(Completed, 2), (Completed, 4)]);
     assert_eq!(support::verify(&store, 1).await.unwrap().partitions, 2);

@@ -507,6 +507,23 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_later_growth_does_not_change_a_checkpoint() {
+        let parts = parts_in(Arc::new(MemoryBlobStore::new()));
+        let cluster = &parts.settings.cluster;
+        cluster.set_layout(cluster.configured.clone().with_partitions(3));
+        let state_version = Feature::ClusterScaling.level().0;
+        for (id, expected) in [(1, (1, None)), (3, (3, Some(1)))] {
+            let backup = FrozenBackup {
+                partition: PartitionId(id),
+                state_version,
+                ..frozen()
+            };
+            let found = parts.identity(&backup, parts.partition_count(&backup).unwrap());
+            assert_eq!((found.partition_count, found.message_partitions), expected);
+        }
+    }
+
+    #[tokio::test]
     async fn upload_continues_when_its_comparison_is_cancelled() {
         let store = tempfile::tempdir().unwrap();
         let parts = parts(store.path());

@@ -1,7 +1,8 @@
 //! CHECKPOINT: creates checkpoints, records the outcome of their backups, and resets both.
 
 use skep_protocol::{
-    CheckpointId, CheckpointIntent, Command, Feature, Intent, Position, RecordValue, Rejection, values,
+    CheckpointId, CheckpointIntent, Command, Feature, Intent, Position, RecordValue, Rejection,
+    values,
 };
 
 use crate::limits;

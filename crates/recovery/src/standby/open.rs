@@ -139,7 +139,8 @@ impl StandbyData {
         adopted: &Adopted,
     ) -> Result<Option<Head>, RestoreError> {
         // Its layout also has the partitions that were bootstrapped, and that no state counts yet.
-        let has_all = |(origin, _): &&(Origin, u64)| adopted.partition_count <= origin.partition_count;
+        let has_all =
+            |(origin, _): &&(Origin, u64)| adopted.partition_count <= origin.partition_count;
         let mut handover = adopted.handover.as_ref().filter(has_all);
         for (&id, partition) in &mut state.partitions {
             let fence = partition.overlay.get(&FENCE_KEY).map_err(failed(id))?;

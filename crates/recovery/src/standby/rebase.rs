@@ -223,7 +223,12 @@ impl StandbyData {
         Ok(built)
     }
 
-    fn swap(&self, generation: u64, built: Generation, grown: &BrokerConfig) -> Result<(), RestoreError> {
+    fn swap(
+        &self,
+        generation: u64,
+        built: Generation,
+        grown: &BrokerConfig,
+    ) -> Result<(), RestoreError> {
         self.record(|record| StandbyRecord {
             generation,
             adopted: None,

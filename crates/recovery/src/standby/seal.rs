@@ -125,7 +125,9 @@ impl StandbyData {
         if present > count || present < count && !is_scalable {
             let advice = match self.config.cluster.layout().version {
                 0 => format!("Set partitionsCount to {count}"),
-                _ => format!("Stop it, move the content of its data directory aside, and start it with partitionsCount={count}"),
+                _ => format!(
+                    "Stop it, move the content of its data directory aside, and start it with partitionsCount={count}"
+                ),
             };
             return Err(RestoreError::Internal(format!(
                 "timeline {number} has {count} partitions, but this broker has {present}. {advice}"
@@ -188,7 +190,11 @@ impl StandbyData {
     }
 
     /// Writes the last pairs to the stores. Returns the head, and the highest key counter.
-    fn seal_state(&self, timeline: &Timeline, origin: &Origin) -> Result<(Head, u64), RestoreError> {
+    fn seal_state(
+        &self,
+        timeline: &Timeline,
+        origin: &Origin,
+    ) -> Result<(Head, u64), RestoreError> {
         let generation = self.current();
         let (mut writer, head) = generation.writer()?;
         if !head.cursor.is_at(origin) {

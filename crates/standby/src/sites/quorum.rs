@@ -31,11 +31,7 @@ pub(super) struct Quorum<'a> {
 
 impl<'a> Quorum<'a> {
     /// Has all brokers of the site execute a step.
-    pub(super) async fn gather(
-        peers: &'a dyn Peers,
-        layout: &Layout,
-        step: Step,
-    ) -> Quorum<'a> {
+    pub(super) async fn gather(peers: &'a dyn Peers, layout: &Layout, step: Step) -> Quorum<'a> {
         let mut quorum = Quorum {
             peers,
             layout: layout.clone(),
@@ -198,5 +194,46 @@ impl<'a> Quorum<'a> {
 
     pub(super) fn points(&self) -> impl Iterator<Item = &Point> {
         self.reports.values().filter_map(|one| one.point.as_ref())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::future::BoxFuture;
+    use skep_admin::Reply;
+
+    use super::*;
+
+    /// The partition count of each broker; `None` if it is down.
+    struct Counts([Option<u32>; 3]);
+
+    impl Peers for Counts {
+        fn step(&self, broker: u32, _: Step) -> BoxFuture<'_, Reply<Report>> {
+            let report = self.0[broker as usize].map(|partition_count| Report {
+                point: Some(Point {
+                    partition_count,
+                    ..Point::default()
+                }),
+                ..Report::default()
+            });
+            Box::pin(async { report.ok_or_else(|| RequestError::Lost(String::new())) })
+        }
+    }
+
+    #[tokio::test]
+    async fn added_partitions_need_a_quorum_too() {
+        let (layout, peers) = (
+            Layout::round_robin(1, 3, 1),
+            Counts([Some(1), Some(2), None]),
+        );
+        let mut quorum = Quorum::gather(&peers, &layout, Step::Report).await;
+        assert_eq!(quorum.check(false), Ok(()));
+        assert_eq!(quorum.with_partitions(&Point::default()).partition_count, 2);
+        let later = Point {
+            partition_count: 3,
+            ..Point::default()
+        };
+        quorum.ask(Step::Reach(later)).await;
+        assert_eq!(quorum.short_of(|_| true), Some(3));
     }
 }

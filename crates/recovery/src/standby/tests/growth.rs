@@ -64,7 +64,10 @@ async fn archive(store: &BlobRef, id: u32) -> Vec<Pairs> {
         let epoch = LogEntry::Epoch(EpochEntry { nonce, time });
         draft.add(&epoch.encode()).unwrap();
     }
-    let (first, journal) = (FIRST[id as usize - 1], JournalName::first(TIMELINE, PartitionId(id)));
+    let (first, journal) = (
+        FIRST[id as usize - 1],
+        JournalName::first(TIMELINE, PartitionId(id)),
+    );
     let mut before = vec![state.clone(); first as usize];
     for number in first..=LAST {
         before.push(state.clone());
@@ -80,7 +83,11 @@ async fn archive(store: &BlobRef, id: u32) -> Vec<Pairs> {
             checkpoint: CheckpointId::NONE,
         };
         let records = Vec::new();
-        let batch = LogEntry::Batch(Batch { header, records, writes });
+        let batch = LogEntry::Batch(Batch {
+            header,
+            records,
+            writes,
+        });
         draft.add(&batch.encode()).unwrap();
         if draft.is_full() || number % 3 == 0 {
             let (segment, retry) = (draft.finish().unwrap(), RetryPolicy::never());
@@ -131,7 +138,10 @@ async fn a_growth_that_the_planner_misses_fails_the_restore() {
     for path in listed.unwrap().into_iter().map(|meta| meta.path) {
         if let Some(plain) = path.strip_suffix("-4.log") {
             let object = site.store.get(&path).await.unwrap();
-            site.store.put(&format!("{plain}.log"), object).await.unwrap();
+            site.store
+                .put(&format!("{plain}.log"), object)
+                .await
+                .unwrap();
             site.store.delete(&[path]).await.unwrap();
         }
     }
@@ -168,7 +178,10 @@ async fn a_standby_grows_in_place_and_seals_like_a_restore() {
         let layout = config.cluster.layout();
         assert_eq!(stored.as_ref(), (configured < 4).then_some(&*layout));
         assert!(stored.is_none_or(|it| it.routing.message_partitions == 2));
-        assert_eq!(data.cursor().map(|at| CutId(at.cut)), Some(CutId(cut(batch))));
+        assert_eq!(
+            data.cursor().map(|at| CutId(at.cut)),
+            Some(CutId(cut(batch)))
+        );
         assert_eq!((data.token(), lock(&data.record).generation), (token, 1));
         site.assert_seals_like_a_restore(data, &point).await;
     }

@@ -4,8 +4,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, FutureExt, ready};
-use skep_admin::standby::ChangeReport;
 use skep_admin::layout::Layout;
+use skep_admin::standby::ChangeReport;
 use skep_admin::standby_steps::{Point, Report, Step};
 use skep_admin::{Promote, Reply, RequestError, Switchover};
 use skep_backup::history::{Cause, Head, History, Origin, Recorded, Timeline, Wanted};
