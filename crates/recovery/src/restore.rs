@@ -391,9 +391,18 @@ impl Filling<'_> {
         }
         self.fill_states().await?;
         let identities = partitions.iter().map(|manifest| &manifest.identity);
-        for identity in identities.filter(|one| one.partition.0 > one.partition_count) {
+        let backed_up = self
+            .moment
+            .as_ref()
+            .map(|it| it.base.cluster.partition_count);
+        for identity in identities {
             let (staging, partition) = (self.staging.to_owned(), identity.partition);
-            blocking(move || added::complete(&staging, partition)).await?;
+            let last_writes = match partition.0 {
+                id if id > self.counted => added::completion,
+                id if backed_up.is_some_and(|count| id > count) => grown::completion,
+                _ => continue,
+            };
+            blocking(move || added::complete(&staging, partition, last_writes)).await?;
         }
         let Some(index) = &config.index else {
             return Ok(Vec::new());

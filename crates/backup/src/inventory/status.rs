@@ -16,8 +16,8 @@ use skep_blob::BlobStore;
 use self::catalogue::Entry;
 pub(crate) use self::objects::{Stored, all_backups, backup_objects, stored_backups, verified};
 pub(crate) use self::read::gather;
-use self::read::status_of;
 pub use self::read::{read_backup, read_status};
+use self::read::{status_of, with_missing};
 pub use self::state::{BackupState, BackupStatus, PartitionStatus};
 use crate::error::BackupError;
 use crate::format::layout::BackupObject;
@@ -108,11 +108,9 @@ async fn listed_status(
     if let Some(known) = known.filter(|known| known.is_of(backup)) {
         let details = known.partitions();
         let is_whole = known.is_whole || backup.objects.contains(&BackupObject::Cluster);
-        let lacks_any = details
-            .iter()
-            .any(|one| one.state != BackupState::Completed);
+        let has_failed = details.iter().any(|one| one.state == BackupState::Failed);
         // Otherwise only its manifests say how many partitions it should have.
-        if is_whole || lacks_any {
+        if is_whole || has_failed {
             let expected = if is_whole { 0 } else { partition_count };
             return Ok((with_missing(id, details, expected), None));
         }
@@ -128,19 +126,6 @@ async fn listed_status(
             Ok((status, entry))
         }
     }
-}
-
-/// The status of a backup that is not whole. If this many partitions are expected, those without
-/// any object are listed as missing.
-fn with_missing(
-    id: BackupId,
-    mut details: Vec<PartitionStatus>,
-    partition_count: u32,
-) -> BackupStatus {
-    let missing = (details.len() as u32 + 1..=partition_count)
-        .map(|number| PartitionStatus::new(PartitionId(number), BackupState::DoesNotExist));
-    details.extend(missing);
-    BackupStatus::aggregate(id, details)
 }
 
 fn unreadable(

@@ -50,8 +50,12 @@ pub fn completion(state: &Overlay) -> Result<Layer, StateError> {
     Ok(txn.into_writes())
 }
 
-/// Completes the state of an added partition, after all that it takes was written. Blocks.
-pub fn complete(staging: &Path, partition: PartitionId) -> Result<(), RestoreError> {
+/// Completes the state of an added partition, after all its content was written. Blocks.
+pub fn complete(
+    staging: &Path,
+    partition: PartitionId,
+    completion: fn(&Overlay) -> Result<Layer, StateError>,
+) -> Result<(), RestoreError> {
     let completed = || -> Result<(), StoreError> {
         let directory = partition_directory(staging, partition.0);
         let store = Arc::new(PartitionStore::open(&directory, &StoreOptions::default())?);

@@ -7,21 +7,24 @@ use std::path::Path;
 use skep_backup::{PartitionId, RestoreError};
 use skep_data_dir::partition_directory;
 use skep_engine::tables::growth;
-use skep_state::{Layer, Read, StateError};
+use skep_state::{Layer, Overlay, StateError};
 use skep_store::{PartitionStore, StoreOptions};
 
 use crate::restore::journal::put;
 
-/// Marks a partition that a growth has added as awaiting its global state, unless it knows of the
-/// growth. The restore point may lie before its first batch, and its restored configuration counts
-/// it, so nothing else would keep it from taking instances.
-pub fn mark_if_unannounced(state: &dyn Read, writes: &mut Layer) -> Result<(), StateError> {
+/// The writes that mark a partition that a growth has added as awaiting its global state, unless it
+/// knows of the growth. The restore point may lie before its first batch, and its restored
+/// configuration counts it, so nothing else would keep it from taking instances.
+///
+/// No archive may be applied afterwards: the first batch inserts the same key.
+pub fn completion(state: &Overlay) -> Result<Layer, StateError> {
+    let mut writes = Layer::default();
     if growth::partition_count(state)?.is_none() {
         for pair in growth::awaiting_pairs() {
-            put(writes, pair);
+            put(&mut writes, pair);
         }
     }
-    Ok(())
+    Ok(writes)
 }
 
 /// Fails if a partition knows of more partitions than its restore point has.

@@ -29,8 +29,6 @@ use skep_state::{Layer, Op, StateError, Store as _};
 use skep_store::{PartitionStore, StoreOptions};
 use tokio::runtime::Handle;
 
-use crate::restore::grown::mark_if_unannounced;
-
 /// Memory of the writes that become one run. The larger it is, the more writes cancel each other
 /// out, and the fewer runs have to be merged.
 const RUN_BYTES: usize = 64 << 20;
@@ -87,15 +85,7 @@ impl Journal {
             .and_then(|applied| note_reached(applied, &mut rest, &reached))
             .map_err(|error| failed(error.to_string()))?;
         note_cut(&mut rest, self.moment.cut.unwrap_or(CutId::NONE));
-        write(&store, &rest).map_err(|error| failed(error.to_string()))?;
-        let mut mark = Layer::default();
-        if !is_added && self.moment.base.partition(self.partition).is_none() {
-            mark_if_unannounced(&store, &mut mark).map_err(|error| failed(error.to_string()))?;
-        }
-        match mark.is_empty() {
-            true => Ok(()),
-            false => write(&store, &mark).map_err(|error| failed(error.to_string())),
-        }
+        write(&store, &rest).map_err(|error| failed(error.to_string()))
     }
 
     /// The partition whose journal is read.

@@ -18,9 +18,8 @@ use skep_state::{Layer, Op, StateError};
 use skep_system::clock::now_ms;
 
 use crate::drill::{self, DrillError};
-use crate::restore::added::completion;
-use crate::restore::grown::mark_if_unannounced;
 use crate::restore::journal::{note_cut, put};
+use crate::restore::{added, grown};
 use crate::standby::commit::{Head, Stage};
 use crate::standby::data::{StandbyData, lock};
 use crate::standby::generation::{Partition, apply};
@@ -263,13 +262,16 @@ fn last_writes(
     if origin.cut != 0 {
         note_cut(&mut writes, CutId(origin.cut));
     }
-    if id > head.cursor.partition_count {
-        for (key, op) in completion(&partition.overlay)? {
-            writes.write(key, op);
-        }
+    let last = if id > head.cursor.partition_count {
+        added::completion(&partition.overlay)?
     } else if id > head.message_partitions && applied.position == 0 {
-        // A partition that a restore has added begins at the position of partition 1.
-        mark_if_unannounced(&partition.overlay, &mut writes)?;
+        // A partition that a restore has added begins at the position of partition 1 instead.
+        grown::completion(&partition.overlay)?
+    } else {
+        Layer::default()
+    };
+    for (key, op) in last {
+        writes.write(key, op);
     }
     Ok((writes, applied))
 }

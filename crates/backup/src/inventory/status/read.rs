@@ -99,7 +99,27 @@ pub(super) async fn status_of(
     let partitions = stream::iter(1..=count)
         .map(|number| partition_status(store, backup, objects, PartitionId(number), now_ms, retry));
     let details = partitions.buffered(MANIFEST_READS).try_collect().await?;
-    Ok(BackupStatus::aggregate(backup, details))
+    let mut status = BackupStatus::aggregate(backup, details);
+    if status.state != BackupState::Failed {
+        return Ok(status);
+    }
+    // As in the catalogue, which does not keep the number of a failed backup's partitions.
+    let is_missing = |last: &mut PartitionStatus| last.state == BackupState::DoesNotExist;
+    while status.details.pop_if(is_missing).is_some() {}
+    Ok(with_missing(backup, status.details, partition_count))
+}
+
+/// The status of a failed backup. If this many partitions are expected, those without any object are
+/// listed as missing.
+pub(super) fn with_missing(
+    id: BackupId,
+    mut details: Vec<PartitionStatus>,
+    partition_count: u32,
+) -> BackupStatus {
+    let missing = (details.len() as u32 + 1..=partition_count)
+        .map(|number| PartitionStatus::new(PartitionId(number), BackupState::DoesNotExist));
+    details.extend(missing);
+    BackupStatus::aggregate(id, details)
 }
 
 /// How many partitions a backup without a cluster manifest should have. Partition 1 decides: one
