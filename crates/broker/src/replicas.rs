@@ -329,9 +329,7 @@ fn take_part_in_backups(
     if partition.backups.set(Arc::clone(&parts)).is_err() {
         unreachable!("a replica is started once");
     }
-    let nodes = shared.config.cluster.replicas(partition.id.0);
-    let nodes = nodes.iter().map(|node| NodeId(*node)).collect();
-    PartitionBackups::new(settings, Arc::clone(&shared.router), nodes, parts)
+    PartitionBackups::new(settings, Arc::clone(&shared.router), parts)
 }
 
 /// Opens a partition's store. Also returns the last log entry that it contains.

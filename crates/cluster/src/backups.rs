@@ -43,8 +43,6 @@ const INVOLVE_PAUSE: Duration = Duration::from_millis(500);
 pub struct PartitionBackups {
     settings: BackupSettings,
     router: Arc<Router>,
-    /// The nodes with replicas of the partition, including this one.
-    replicas: Vec<NodeId>,
     parts: Arc<BackupParts>,
     begun: BTreeMap<CheckpointId, Begun>,
 }
@@ -61,16 +59,21 @@ impl PartitionBackups {
     pub fn new(
         settings: BackupSettings,
         router: Arc<Router>,
-        replicas: Vec<NodeId>,
         parts: Arc<BackupParts>,
     ) -> PartitionBackups {
         PartitionBackups {
             settings,
             router,
-            replicas,
             parts,
             begun: BTreeMap::new(),
         }
+    }
+
+    /// The present voters, and this replica, which may lead before the layout counts it.
+    fn replicas(&self, partition: PartitionId) -> Vec<NodeId> {
+        let (voters, own) = (self.settings.cluster.replicas(partition.0), self.router.own);
+        let missing = (!voters.contains(&own.0)).then_some(own);
+        voters.into_iter().map(NodeId).chain(missing).collect()
     }
 
     /// Records the keys of a flush.
@@ -101,7 +104,7 @@ impl PartitionBackups {
         let upload = Arc::new(Upload {
             settings: self.settings.clone(),
             router: Arc::clone(&self.router),
-            replicas: self.replicas.clone(),
+            replicas: self.replicas(backup.partition),
             parts: Arc::clone(&self.parts),
             backup,
             cancel: begun.cancel.clone(),

@@ -250,11 +250,7 @@ impl Brokers {
         if self.plant == Some(Plant::PromiseForgotten) {
             broker.switch.take_if(|it| it.stage == Stage::Promised);
         }
-        let process = Arc::clone(
-            broker
-                .process
-                .insert(Arc::new(Process::new(node, self.all.len()))),
-        );
+        let process = Arc::clone(broker.process.insert(Arc::new(Process::new(node, size))));
         broker.tasks.push(Task::new(Box::pin(async move {
             let host = &*process;
             let ask = |switch: Switch| async move {

@@ -171,7 +171,7 @@ pub(crate) async fn transfer(router: &Router, partition: &Partition, to: NodeId,
         DRAIN_TIMEOUT,
         partition.inspect(|replica| replica.frozen.len()),
     );
-    if reason == Reason::Balance && backups.await != Ok(Some(0)) {
+    if reason != Reason::Impaired && backups.await != Ok(Some(0)) {
         return;
     }
     partition.inbox.set_paused(true);

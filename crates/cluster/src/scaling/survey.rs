@@ -111,6 +111,15 @@ impl Scaling {
         answer
     }
 
+    /// A replica that has joined after a checkpoint could not complete its backup.
+    async fn leave_obstacle(&self, id: PartitionId) -> Option<String> {
+        let replica = self.router.local.partitions.get(id)?;
+        match replica.inspect(|it| it.frozen.len()).await {
+            Some(1..) => Some("the replica takes part in a backup, which ends first".to_owned()),
+            _ => self.host.leave_obstacle(id).await,
+        }
+    }
+
     /// Asks any broker; `None` if it does not answer.
     pub(super) async fn ask(&self, broker: u32, question: Question) -> Option<Answer> {
         if broker == self.config.node_id {

@@ -125,11 +125,11 @@ fn receive<T: Send + 'static>(receiver: oneshot::Receiver<T>) -> BoxFuture<'stat
 }
 
 impl Process {
-    pub fn new(node: usize, cluster_size: usize) -> Process {
+    pub fn new(node: usize, cluster_size: u32) -> Process {
         let memory = Mutex::default();
         Process {
             node,
-            cluster_size: cluster_size as u32,
+            cluster_size,
             memory,
         }
     }
