@@ -311,6 +311,7 @@ mod tests {
             partitions: 1,
             replication_factor: 1,
             is_recorded: false,
+            is_changed: false,
         };
         let view = ClusterView::of_broker(NodeId(0), String::new(), shape, [id], None);
         let (inbox, _receiver) = skep_partition::inbox(FlowControl::default());

@@ -174,7 +174,7 @@ impl Scaling {
             refused("This broker cannot open its internal port, because zeebe.broker.network.security is incomplete. Correct that, and restart it")
         })?;
         Ok(format!(
-            "Broker {} opens its internal port at {}. Only other nodes may reach it.",
+            "Broker {} opens its internal port at {}, which only other nodes may reach. Add their addresses to its initialContactPoints: without them, it would start a new cluster if it lost its volume.",
             self.config.node_id, internal.address
         ))
     }

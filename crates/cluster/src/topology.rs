@@ -305,7 +305,17 @@ impl ClusterView {
     /// Sets the members and the routing.
     pub(crate) fn set_layout(&self, layout: &Layout, is_recorded: bool) {
         self.change(|known| {
-            known.shape = shape_of(layout, is_recorded);
+            let mut layout = layout.clone();
+            if skep_partition::is_stale_routing_planted()
+                && known.shape.is_recorded
+                && self.own.0 > 0
+            {
+                layout.routing = known
+                    .layout
+                    .as_ref()
+                    .map_or(layout.routing, |it| it.routing);
+            }
+            known.shape = shape_of(&layout, is_recorded);
             known.layout = Some(layout.clone());
             let spread = layout.routing.message_partitions;
             let primary = known.own.as_mut().filter(|it| it.site != SiteRole::Standby);
@@ -592,6 +602,7 @@ pub fn shape_of(layout: &Layout, is_recorded: bool) -> Shape {
         partitions: layout.partition_count(),
         replication_factor: layout.replication_factor,
         is_recorded,
+        is_changed: layout.version > 0,
     }
 }
 

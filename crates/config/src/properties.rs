@@ -106,17 +106,17 @@ const BEFORE_BACKUPS: &[Property] = &[
     key(
         "zeebe.broker.cluster.nodeId",
         "0",
-        "Number of this broker, from 0; each has its own. Of a name such as skep-2, which pods of Kubernetes have, the number at its end counts.",
+        "Number of this broker, from 0; each has its own. Of a name such as skep-2, which pods of Kubernetes have, the number at its end counts. From clusterSize on, the broker waits until it is added.",
     ),
     key(
         "zeebe.broker.cluster.clusterSize",
         "1",
-        "Number of brokers; the same on all of them.",
+        "Number of brokers of a new or restored cluster; the same on all of them. Later, 'skep cluster scale' changes it.",
     ),
     key(
         "zeebe.broker.cluster.partitionsCount",
         "1",
-        "Number of partitions, 1 to 64; the same on all brokers. It cannot change later.",
+        "Number of partitions, 1 to 128, of a new or restored cluster; the same on all brokers. It can grow later.",
     ),
     key(
         "zeebe.broker.cluster.replicationFactor",

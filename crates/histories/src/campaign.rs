@@ -173,7 +173,7 @@ impl Arguments {
             seed,
             platform,
             directory,
-            self.scenario.map(scenarios::settings),
+            self.scenario.map(|it| scenarios::settings(it, seed)),
         )?;
         match self.scenario {
             Some(scenario) => {
@@ -187,6 +187,7 @@ impl Arguments {
         }
         match self.scenario {
             Some(Scenario::Costs) => world.check_costs()?,
+            Some(Scenario::Size) => world.check_size()?,
             Some(Scenario::Progress) => world.check_progress(seed, self.steps)?,
             _ => world.finish()?,
         }

@@ -8,20 +8,39 @@ pub struct Plant {
     pub name: &'static str,
     pub bug: Option<Bug>,
     pub faults: Faults,
+    /// Brokers keep their first routing, and an added partition serves before it is complete.
+    pub stale_routing: bool,
 }
 
 const fn plant(name: &'static str, bug: Bug) -> Plant {
     Plant {
         name,
         bug: Some(bug),
+        stale_routing: false,
         faults: Faults::NONE,
     }
 }
 
-pub static PLANTS: [Plant; 22] = [
+pub static PLANTS: [Plant; 24] = [
+    Plant {
+        name: "early-vote",
+        bug: None,
+        stale_routing: false,
+        faults: Faults {
+            early_vote: true,
+            ..Faults::NONE
+        },
+    },
+    Plant {
+        name: "stale-routing",
+        bug: None,
+        stale_routing: true,
+        faults: Faults::NONE,
+    },
     Plant {
         name: "leader-stays",
         bug: None,
+        stale_routing: false,
         faults: Faults {
             leader_stays: true,
             ..Faults::NONE
@@ -30,6 +49,7 @@ pub static PLANTS: [Plant; 22] = [
     Plant {
         name: "restored-votes",
         bug: None,
+        stale_routing: false,
         faults: Faults {
             restored_votes: true,
             ..Faults::NONE

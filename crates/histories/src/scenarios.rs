@@ -7,6 +7,7 @@ use crate::operations::Operation::*;
 use crate::operations::Step;
 use crate::operations::copies::{self, Origin, Purpose};
 use crate::operations::damage::Object;
+use crate::operations::scaling::{Change, Disturbance};
 use crate::operations::standby::RoleChange;
 use crate::operations::volumes::Volume;
 use crate::platform::bucket::{Fault, Injection, Requests};
@@ -30,6 +31,12 @@ pub enum Scenario {
     DelayedStandby,
     StandbyAfterLoss,
     TwoPromotions,
+    /// From one broker to three, with more partitions, and back; consecutive seeds disturb it differently
+    Scaling,
+    /// Every kind of change beside a standby; consecutive seeds disturb them differently
+    Repair,
+    /// Measures idle traffic, and adds a broker; the seeds 0 to 3 have 3, 10, 20 and 30 brokers
+    Size,
     /// Measures the requests of idle sites, and the pause of a switchover
     Costs,
     /// Slow disks, slow links and wrong clocks under load; consecutive seeds begin with each
@@ -46,10 +53,19 @@ pub enum Scenario {
     ReplicatedSwitchover,
 }
 
-pub fn settings(scenario: Scenario) -> Settings {
+pub fn settings(scenario: Scenario, seed: u64) -> Settings {
+    if matches!(scenario, Scenario::Size) {
+        let (brokers, partitions) = [(3, 12), (10, 43), (20, 85), (30, 128)][seed as usize % 4];
+        return Settings {
+            brokers,
+            partitions,
+            ..Settings::default()
+        };
+    }
     let is_replicated = matches!(
         scenario,
         Scenario::RepeatedRestore
+            | Scenario::Repair
             | Scenario::Rollback
             | Scenario::Costs
             | Scenario::Progress
@@ -80,7 +96,7 @@ pub fn settings(scenario: Scenario) -> Settings {
 pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
     let back = RestoreInPlace(backup(FIRST));
     let standby = AddStandby {
-        brokers: settings(scenario).brokers,
+        brokers: settings(scenario, seed).brokers,
         delay_ms: 0,
     };
     let restore = |brokers| Restore {
@@ -92,7 +108,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
     let encrypt = |key| {
         Configure(Settings {
             key,
-            ..settings(scenario)
+            ..settings(scenario, seed)
         })
     };
     let sweep = |change, counted| vec![standby.into(), faulty_change(change, counted, seed)];
@@ -117,9 +133,9 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::ArchiveGap => vec![
             Configure(Settings {
                 continuous: false,
-                ..settings(scenario)
+                ..settings(scenario, seed)
             }),
-            Configure(settings(scenario)),
+            Configure(settings(scenario, seed)),
         ],
         Scenario::WrongClock => vec![Backup, Skew { ms: -60_000 }, restore(1), Backup],
         Scenario::Encryption => vec![encrypt(Some(1)), encrypt(None)],
@@ -142,7 +158,8 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::StandbyAfterLoss => vec![Backup, standby, back, Replace([Volume::Empty; 3])],
         Scenario::TwoPromotions => vec![standby, ChangeRoles(RoleChange::PromoteBoth)],
         Scenario::Costs => vec![standby],
-        Scenario::Progress => Vec::new(),
+        Scenario::Scaling | Scenario::Repair => changes(scenario, standby, seed),
+        Scenario::Progress | Scenario::Size => Vec::new(),
         Scenario::Regression => return crate::regressions::steps(seed),
         Scenario::ReplicatedSwitchover => return sweep(RoleChange::Switchover, Requests::All),
         Scenario::Switchover => return sweep(RoleChange::Switchover, Requests::Writes),
@@ -150,6 +167,37 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::SwitchoverCommit => return sweep(RoleChange::Switchover, Requests::Revisions),
     };
     operations.into_iter().map(Step::from).collect()
+}
+
+fn changes(scenario: Scenario, standby: Operation, seed: u64) -> Vec<Operation> {
+    let disturbance = Disturbance::ALL[seed as usize % Disturbance::ALL.len()];
+    let scale = |change| Scale(change, disturbance);
+    let resize = |brokers, added_partitions| {
+        scale(Change::Resize {
+            brokers,
+            added_partitions,
+        })
+    };
+    let broker = seed as usize % 3;
+    match scenario {
+        Scenario::Scaling => vec![
+            Backup,
+            resize(3, 2),
+            RestoreInPlace(backup(FIRST)),
+            resize(1, 0),
+        ],
+        _ => vec![
+            standby,
+            resize(3, 1),
+            scale(Change::ReplaceDead(broker)),
+            scale(Change::Excursion),
+            ChangeRoles(RoleChange::Switchover),
+            scale(Change::Force {
+                survivor: broker,
+                lags: seed.is_multiple_of(2),
+            }),
+        ],
+    }
 }
 
 fn faulty_change(change: RoleChange, counted: Requests, seed: u64) -> Step {

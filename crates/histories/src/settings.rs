@@ -38,6 +38,13 @@ pub struct Settings {
     pub drill: bool,
 }
 
+/// The size of a cluster. Each partition has up to three replicas.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Shape {
+    pub brokers: u8,
+    pub partitions: u8,
+}
+
 pub fn encryption_key(number: u8) -> String {
     format!("{number:016x}").repeat(4)
 }
@@ -54,12 +61,21 @@ pub fn parse(variables: Variables) -> Result<BrokerConfig, ConfigError> {
 }
 
 impl Settings {
+    pub const fn shape(&self) -> Shape {
+        Shape {
+            brokers: self.brokers,
+            partitions: self.partitions,
+        }
+    }
     pub fn variables(&self) -> Variables {
         let when = |condition: bool, value: &str| condition.then(|| value.to_owned());
         let Retention { count, hours } = self.retention;
         let all = [
             ("CLUSTER_CLUSTERSIZE", Some(self.brokers.to_string())),
-            ("CLUSTER_REPLICATIONFACTOR", Some(self.brokers.to_string())),
+            (
+                "CLUSTER_REPLICATIONFACTOR",
+                Some(self.brokers.min(3).to_string()),
+            ),
             ("CLUSTER_PARTITIONSCOUNT", Some(self.partitions.to_string())),
             ("CLUSTER_MAXFEATURELEVEL", when(self.holds_level, "3")),
             ("DATA_LOGSEGMENTSIZE", when(true, "8MB")),

@@ -12,10 +12,13 @@ use skep_system::clock::now_ms;
 use crate::client::Client;
 use crate::ledger::{Ledger, Order, Orders, tag, tags};
 use crate::platform::{Host, Platform, Process, Variables};
-use crate::settings::Settings;
+use crate::settings::{Settings, Shape};
 use crate::violation::{Check, ensure, eventually};
 
+/// The brokers of a site between changes.
 pub const BROKERS_MAX: u8 = 3;
+/// How many more a change may add.
+const SPARE_BROKERS: u8 = 2;
 const MANAGEMENT: u16 = 1;
 const REST: u16 = 2;
 const INTERNAL: u16 = 3;
@@ -23,6 +26,10 @@ const INTERNAL: u16 = 3;
 pub struct Site {
     pub id: u8,
     pub settings: Settings,
+    /// The size in its configuration, if a change has left that behind.
+    pub configured: Option<Shape>,
+    /// Whether it may have more partitions than its settings say.
+    pub is_growing: bool,
     /// The orders that it should have.
     pub orders: Orders,
     platform: Platform,
@@ -30,22 +37,27 @@ pub struct Site {
     addresses: Vec<SocketAddr>,
     /// Those of another site, in place of its own.
     pub foreign_contacts: Option<String>,
-    processes: [Option<Box<dyn Process>>; BROKERS_MAX as usize],
+    processes: Vec<Option<Box<dyn Process>>>,
 }
 
 impl Site {
     /// A stopped site without data.
     pub fn new(id: u8, settings: Settings, platform: &Platform, directory: &Path) -> Check<Site> {
-        let addresses = (0..BROKERS_MAX).map(|broker| platform.allocate(Host { site: id, broker }));
+        let slots = 0..settings.brokers.max(BROKERS_MAX) + SPARE_BROKERS;
+        let addresses = slots
+            .clone()
+            .map(|broker| platform.allocate(Host { site: id, broker }));
         Ok(Site {
             id,
             settings,
+            configured: None,
+            is_growing: false,
             orders: Orders::new(),
             platform: platform.clone(),
             directory: directory.to_owned(),
             addresses: addresses.collect::<Check<_>>()?,
             foreign_contacts: None,
-            processes: Default::default(),
+            processes: slots.map(|_| None).collect(),
         })
     }
 
@@ -54,8 +66,7 @@ impl Site {
     }
 
     pub fn running(&self) -> impl Iterator<Item = usize> {
-        self.brokers()
-            .filter(|broker| self.processes[*broker].is_some())
+        (0..self.processes.len()).filter(|broker| self.processes[*broker].is_some())
     }
 
     pub fn volume(&self, broker: usize) -> PathBuf {
@@ -93,9 +104,11 @@ impl Site {
     }
 
     pub fn contacts(&self) -> String {
-        let all = self
-            .brokers()
-            .map(|at| self.address(at, INTERNAL).to_string());
+        // A change may remove all configured brokers.
+        let count = self
+            .configured
+            .map_or(self.brokers().end, |_| self.processes.len());
+        let all = (0..count).map(|at| self.address(at, INTERNAL).to_string());
         Vec::from_iter(all).join(",")
     }
 
@@ -127,9 +140,18 @@ impl Site {
             ("SERVER_ADDRESS", host()),
             ("SERVER_PORT", port(REST)),
         ];
+        let Shape {
+            brokers,
+            partitions,
+        } = self.configured.unwrap_or(self.settings.shape());
+        let settings = Settings {
+            brokers,
+            partitions,
+            ..self.settings
+        };
         own.map(|(name, value)| (name.to_owned(), value))
             .into_iter()
-            .chain(self.settings.variables())
+            .chain(settings.variables())
             .collect()
     }
 
@@ -169,7 +191,7 @@ impl Site {
     /// Restarts the brokers that have exited, and returns their reasons.
     pub fn supervise(&mut self) -> Check<BTreeSet<String>> {
         let mut reasons = BTreeSet::new();
-        for broker in self.brokers() {
+        for broker in 0..self.processes.len() {
             if let Some(reason) = self.processes[broker]
                 .as_mut()
                 .and_then(|process| process.exit_reason())
@@ -206,6 +228,11 @@ impl Site {
 
     /// Tries to create an order. The inner error is a refusal or an unknown outcome.
     pub fn order(&mut self, ledger: &mut Ledger) -> Check<Check<u32>> {
+        self.order_at(self.running().last().unwrap_or(0), ledger)
+    }
+
+    /// The same through the gateway of this broker.
+    pub fn order_at(&mut self, broker: usize, ledger: &mut Ledger) -> Check<Check<u32>> {
         ledger.sent += 1;
         let (number, skew_ms) = (
             ledger.sent,
@@ -214,7 +241,7 @@ impl Site {
         let sent_ms = now_ms().saturating_add_signed(skew_ms.min(0));
         let variables = json!({"tag": tag(number), "number": number});
         let request = json!({"processDefinitionId": "order", "variables": variables});
-        let key = match self.rest().post("/v2/process-instances", &request) {
+        let key = match self.rest_of(broker).post("/v2/process-instances", &request) {
             Ok(created) => instance_key(&created)?,
             Err(refusal) => return Ok(Err(refusal)),
         };

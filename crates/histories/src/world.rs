@@ -192,7 +192,7 @@ impl World {
                     partitions.insert(ledger.orders[&number].partition());
                 }
                 ensure!(
-                    partitions.len() == usize::from(primary.settings.partitions),
+                    partitions.len() >= usize::from(primary.settings.partitions),
                     "liveness",
                     "only {partitions:?} serve"
                 );

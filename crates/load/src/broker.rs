@@ -62,6 +62,11 @@ pub fn free_port() -> Result<u16, Failure> {
 impl Place {
     /// Creates empty directories and chooses free ports.
     pub fn new(arguments: &BrokerArguments) -> Result<Place, Failure> {
+        Place::with_spares(arguments, 0)
+    }
+
+    /// The same with more brokers than the configuration counts.
+    pub fn with_spares(arguments: &BrokerArguments, spares: u32) -> Result<Place, Failure> {
         let program = &arguments.program;
         let program = program.canonicalize().map_err(|error| {
             let hint =
@@ -81,10 +86,10 @@ impl Place {
                 )
             })?;
         let mut nodes = Vec::new();
-        let internal = (0..arguments.brokers)
+        let internal = (0..arguments.brokers + spares)
             .map(|_| free_port())
             .collect::<Result<Vec<u16>, _>>()?;
-        for number in 0..arguments.brokers as usize {
+        for number in 0..internal.len() {
             nodes.push(Node::new(arguments, directory.path(), number, &internal)?);
         }
         Ok(Place {
@@ -357,11 +362,11 @@ impl Node {
             ("ZEEBE_BROKER_CLUSTER_NODEID", number.to_string()),
             (
                 "ZEEBE_BROKER_CLUSTER_CLUSTERSIZE",
-                internal.len().to_string(),
+                arguments.brokers.to_string(),
             ),
             (
                 "ZEEBE_BROKER_CLUSTER_REPLICATIONFACTOR",
-                internal.len().to_string(),
+                arguments.brokers.to_string(),
             ),
             (
                 "ZEEBE_BROKER_CLUSTER_INITIALCONTACTPOINTS",
@@ -444,20 +449,24 @@ impl Broker {
 
     /// Resident memory of all brokers in MB: the current sum, and the sum of their maxima.
     pub fn memory(&self) -> Result<(f64, f64), Failure> {
-        let (mut now, mut most) = (0.0, 0.0);
-        for child in &self.children {
+        let sum = |field| self.megabytes(field).map(|all| all.iter().sum());
+        Ok((sum("VmRSS:")?, sum("VmHWM:")?))
+    }
+
+    /// The highest resident memory that any broker has had, in MB.
+    pub fn peak_memory(&self) -> Result<f64, Failure> {
+        Ok(self.megabytes("VmHWM:")?.into_iter().fold(0.0, f64::max))
+    }
+
+    fn megabytes(&self, field: &str) -> Result<Vec<f64>, Failure> {
+        let of = |child: &Child| {
             let status = proc(child.id(), "status")?;
-            let field = |name: &str| {
-                let line = status.lines().find_map(|line| line.strip_prefix(name));
-                let kib =
-                    line.and_then(|line| line.trim().trim_end_matches(" kB").parse::<f64>().ok());
-                kib.map(|kib| kib * 1024.0 / 1e6)
-                    .ok_or_else(|| Failure::Program(format!("/proc has no {name}")))
-            };
-            now += field("VmRSS:")?;
-            most += field("VmHWM:")?;
-        }
-        Ok((now, most))
+            let line = status.lines().find_map(|line| line.strip_prefix(field));
+            let kib = line.and_then(|line| line.trim().trim_end_matches(" kB").parse::<f64>().ok());
+            kib.map(|kib| kib * 1024.0 / 1e6)
+                .ok_or_else(|| Failure::Program(format!("/proc has no {field}")))
+        };
+        self.children.iter().map(of).collect()
     }
 
     /// CPU time that the brokers have used.

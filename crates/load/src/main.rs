@@ -31,6 +31,7 @@ mod rest;
 mod restore;
 mod rounds;
 mod s3;
+mod scale;
 mod shapes;
 mod soak;
 mod standby;
@@ -69,6 +70,7 @@ Examples:
   skep-load backup --gigabytes 1               backup and restore of 1 GB of state under load
   skep-load restore --gigabytes 10             backup and restore of 10 GB, without load
   skep-load bring-up --brokers 3               a broker has lost its data: time until it has caught up
+  skep-load scale --brokers 3 --partitions 1   a replica of 1 GB moves, and partitions are added
   skep-load shapes                             processes of other shapes: many tasks, calls, decisions, messages
   skep-load large                              very large requests and processes, and how long others wait
   skep-load beside                             how long commands take beside backups and compaction
@@ -118,6 +120,8 @@ enum Command {
     /// A broker has lost its data, or was away: time until it has caught up, and what that costs the
     /// others.
     BringUp(BringUpArguments),
+    /// A broker is replaced, a leader removed, and partitions are added: durations and latencies.
+    Scale(scale::Arguments),
     /// Time from the loss of a leader until its partition accepts commands again.
     Failover(FailoverArguments),
     /// A standby with as many brokers as its primary: its lag and CPU time, the clients' pause in a
@@ -464,6 +468,7 @@ impl Command {
             | Command::Journal(JournalArguments { broker, .. })
             | Command::Shapes(ShapesArguments { broker, .. })
             | Command::BringUp(BringUpArguments { broker, .. })
+            | Command::Scale(scale::Arguments { broker, .. })
             | Command::Failover(FailoverArguments { broker, .. })
             | Command::Standby(StandbyArguments { broker, .. })
             | Command::Exporters(ExportersArguments { broker, .. })
@@ -517,6 +522,7 @@ fn run(command: Command) -> Result<String, Failure> {
             Command::Standby(arguments) => standby::measure(&arguments).await.map(report),
             Command::Large(arguments) => large::measure(&arguments).await.map(report),
             Command::BringUp(arguments) => bring_up::measure(&arguments).await.map(report),
+            Command::Scale(arguments) => scale::measure(&arguments).await.map(report),
             Command::Failover(arguments) => failover::measure(&arguments).await.map(report),
         }
     })

@@ -84,3 +84,12 @@ pub use replace::FrozenContent;
 pub use replica::testkit;
 pub use replica::{Inspection, Replica, ReplicaConfig};
 pub use windows::Outbox;
+
+/// Whether a simulator has planted the bug that requests are routed by an outdated layout.
+pub fn is_stale_routing_planted() -> bool {
+    #[cfg(feature = "testkit")]
+    if testkit::STALE_ROUTING.get() {
+        return true;
+    }
+    false
+}

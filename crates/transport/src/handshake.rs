@@ -70,7 +70,7 @@ pub(crate) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     own: &Identity,
 ) -> Result<(Identity, Bytes), Refusal> {
-    put(stream, &own.encode()).await?;
+    put(stream, &own.hello(None)).await?;
     let peer = Identity::decode(get(stream).await?)?;
     if let Err(mismatch) = own.check(&peer) {
         return Err(Refusal::Mismatch(mismatch, peer));
@@ -98,7 +98,7 @@ pub(crate) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
     payload: &[u8],
 ) -> Result<Connection, Refusal> {
     let peer = Identity::decode(get(stream).await?)?;
-    put(stream, &own.encode()).await?;
+    put(stream, &own.hello(Some(&peer))).await?;
     if let Err(mismatch) = own.check(&peer) {
         // Phrased from the peer's point of view: its own values are the other's to this node.
         let reason = peer.check(own).err().unwrap_or(mismatch.clone());

@@ -11,7 +11,7 @@ const DRILL_MAGIC: &[u8; 8] = b"SKEPDRIL";
 /// Ends the cluster name of a drill's nodes.
 pub const DRILL_SUFFIX: &str = " (drill)";
 const VERSION: u16 = 1;
-/// The tagged field 1 with the value true, which earlier releases skip.
+/// The tagged field 1 with the value true.
 const IS_RECORDED: [u8; 2] = [8, 1];
 
 /// Standalone gateways draw random node ids from here on; brokers have lower ones.
@@ -35,12 +35,18 @@ pub struct Shape {
     pub replication_factor: u32,
     /// Whether it comes from the cluster record, so that no configuration counts any more.
     pub is_recorded: bool,
+    /// Whether the layout was ever changed, so that no broker of an earlier release can take part.
+    pub is_changed: bool,
 }
 
 impl Shape {
     /// Whether brokers with these shapes can belong to one cluster.
     pub fn agrees_with(self, other: Shape) -> bool {
-        self == other || self.is_recorded || other.is_recorded
+        self.numbers() == other.numbers() || self.is_recorded || other.is_recorded
+    }
+
+    const fn numbers(self) -> [u32; 3] {
+        [self.cluster_size, self.partitions, self.replication_factor]
     }
 }
 
@@ -196,6 +202,17 @@ impl Identity {
         Ok(())
     }
 
+    /// The hello for a peer, if that is known. Earlier releases refuse one that says that the shape
+    /// is recorded, so it does only where the shapes may differ.
+    pub(crate) fn hello(&self, peer: Option<&Identity>) -> Bytes {
+        let may_differ = peer.map_or(self.shape.is_changed, |peer| {
+            peer.node < GATEWAY_MIN && peer.shape.numbers() != self.shape.numbers()
+        });
+        let mut told = self.clone();
+        told.shape.is_recorded &= may_differ;
+        told.encode()
+    }
+
     pub(crate) fn encode(&self) -> Bytes {
         let mut out = BytesMut::new();
         out.put_slice(if self.is_drill() { DRILL_MAGIC } else { MAGIC });
@@ -260,6 +277,7 @@ fn take(bytes: &mut Bytes) -> Option<Identity> {
         partitions,
         replication_factor,
         is_recorded: bytes.starts_with(&IS_RECORDED),
+        is_changed: false,
     };
     Some(Identity {
         node,
@@ -298,6 +316,7 @@ mod tests {
                 partitions: 4,
                 replication_factor: 2,
                 is_recorded: false,
+                is_changed: false,
             },
             address: "host:26502".to_owned(),
         }

@@ -131,6 +131,7 @@ fn identity(node: u32, life: u64, address: &str) -> Identity {
             partitions: 3,
             replication_factor: 3,
             is_recorded: false,
+            is_changed: false,
         },
         address: address.to_owned(),
     }

@@ -82,6 +82,7 @@ async fn node(number: u32, security: Security, contacts: &[String]) -> Node {
             partitions: 1,
             replication_factor: 1,
             is_recorded: false,
+            is_changed: false,
         },
         address: address.clone(),
     };

@@ -28,6 +28,7 @@ fn broker() -> (LocalPartitions, Receiver) {
         partitions: 1,
         replication_factor: 1,
         is_recorded: false,
+        is_changed: false,
     };
     let view = ClusterView::of_broker(NodeId(0), String::new(), shape, [ID], None);
     let (inbox, receiver) = inbox(FlowControl::default());

@@ -23,6 +23,8 @@ const REJOIN_DELAY: Duration = Duration::from_millis(1_500);
 /// How long an empty broker waits for restored ones to elect a leader.
 const MISPLACED_DELAY: Duration = Duration::from_secs(10);
 
+/// Every running broker dials its former peers within this time.
+const DIAL_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a broker that could serve alone waits for the layout of its peers.
 const LAYOUT_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -127,9 +129,14 @@ impl Membership {
             .placement
             .values()
             .any(|it| *it == [self.config.node_id]);
+        // The contact points of a cluster that began with this broker may name no other.
+        let is_empty =
+            self.marker.is_none() && nodes.ownership().is_some_and(|it| it.led().is_empty());
+        let may_be_dialled =
+            is_empty && layout.size() == 1 && self.started.elapsed() < DIAL_TIMEOUT;
         !(has_peers && is_sole_voter)
             || self.started.elapsed() >= LAYOUT_TIMEOUT
-            || nodes.has_tried_contacts() && nodes.layouts.is_current(&layout)
+            || !may_be_dialled && nodes.has_tried_contacts() && nodes.layouts.is_current(&layout)
     }
 
     fn is_settled(&self) -> bool {

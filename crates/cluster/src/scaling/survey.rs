@@ -104,9 +104,7 @@ impl Scaling {
             Question::MayJoin(id) => {
                 answer.obstacle = self.host.join_obstacle(PartitionId(id)).await
             }
-            Question::MayLeave(id) => {
-                answer.obstacle = self.host.leave_obstacle(PartitionId(id)).await
-            }
+            Question::MayLeave(id) => answer.obstacle = self.leave_obstacle(PartitionId(id)).await,
         }
         answer
     }

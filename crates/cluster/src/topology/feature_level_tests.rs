@@ -7,6 +7,7 @@ const SHAPE: Shape = Shape {
     partitions: 1,
     replication_factor: 3,
     is_recorded: false,
+    is_changed: false,
 };
 const OLD: FeatureLevel = FeatureLevel::V2;
 const NEW: FeatureLevel = FeatureLevel::LATEST;

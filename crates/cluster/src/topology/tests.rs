@@ -10,6 +10,7 @@ fn shape(partitions: u32) -> Shape {
         partitions,
         replication_factor: 3,
         is_recorded: false,
+        is_changed: false,
     }
 }
 

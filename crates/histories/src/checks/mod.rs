@@ -3,6 +3,7 @@
 pub mod costs;
 pub mod promises;
 pub mod restorer;
+pub mod size;
 
 use std::sync::Arc;
 use std::time::Instant;

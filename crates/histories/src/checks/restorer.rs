@@ -155,7 +155,7 @@ impl World {
         let partitions = plan
             .as_ref()
             .map_or(self.primary.settings.partitions.into(), |plan| {
-                plan.moment.base.cluster.partition_count
+                plan.moment.partition_count()
             });
         let mut variables = self.scratch.variables(0);
         variables.retain(|(name, _)| !name.ends_with("PARTITIONSCOUNT"));

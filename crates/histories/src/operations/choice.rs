@@ -10,6 +10,7 @@ use super::standby::RoleChange;
 use super::volumes::Volume;
 use super::{Operation, Step};
 use crate::checks::restorer::NEWEST;
+use crate::operations::scaling::{Change, Disturbance};
 use crate::platform::bucket::{Fault, Injection, Requests};
 use crate::settings::{HOUR_MS, Retention, Settings};
 use crate::world::World;
@@ -46,6 +47,7 @@ impl World {
             self.restore_operations(),
             self.volume_operations(),
             self.standby_operations(),
+            self.scaling_operations(),
         ]
         .concat();
         let random = &mut self.random;
@@ -222,6 +224,30 @@ impl World {
                 Operation::SecondCluster(SecondCluster { origin, purpose }),
             ),
         ]
+    }
+
+    fn scaling_operations(&mut self) -> Vec<(u32, Operation)> {
+        let (settings, random) = (self.primary.settings, &mut self.random);
+        if settings.holds_level {
+            return Vec::new();
+        }
+        let resize = Change::Resize {
+            brokers: pick(random, &[1, 3, 3]),
+            added_partitions: pick(random, &[0, 1, 2])
+                .min(6_u8.saturating_sub(settings.partitions)),
+        };
+        let (broker, disturbance) = (random.random_range(0..3), pick(random, &Disturbance::ALL));
+        let force = Change::Force {
+            survivor: broker,
+            lags: random.random(),
+        };
+        let changes = [
+            (16, resize),
+            (6, Change::Excursion),
+            (when(settings.brokers > 1, 5), Change::ReplaceDead(broker)),
+            (when(settings.brokers > 1, 5), force),
+        ];
+        Vec::from(changes.map(|(weight, change)| (weight, Operation::Scale(change, disturbance))))
     }
 
     fn standby_operations(&mut self) -> Vec<(u32, Operation)> {

@@ -6,6 +6,7 @@ pub mod copies;
 pub mod damage;
 mod restores;
 mod routine;
+pub mod scaling;
 pub mod standby;
 pub mod volumes;
 
@@ -76,6 +77,7 @@ pub enum Operation {
     /// Objects reach the standby late and out of order.
     LateObjects,
     ChangeRoles(standby::RoleChange),
+    Scale(scaling::Change, scaling::Disturbance),
 }
 
 /// An operation, and a fault at one of its requests to the store.
@@ -143,6 +145,7 @@ impl World {
             Operation::KillStandby { loses_volume } => self.kill_standby(loses_volume)?,
             Operation::LateObjects => self.follow_late_objects()?,
             Operation::ChangeRoles(change) => self.change_roles(change)?,
+            Operation::Scale(change, disturbance) => self.change_layout(change, disturbance)?,
         }
         Ok(())
     }

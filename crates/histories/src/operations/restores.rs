@@ -25,6 +25,7 @@ impl World {
             self.primary = self.new_site(settings)?;
         }
         (self.primary.settings, self.primary.orders) = (settings, restored.orders);
+        self.primary.configured = None;
         for broker in self.primary.brokers() {
             self.restore_offline(self.primary.variables(broker), &store, selection)??;
         }

@@ -54,7 +54,7 @@ impl World {
     }
 
     /// The scheduler uses the ids in between.
-    fn next_backup_id(&mut self) -> Check<u64> {
+    pub fn next_backup_id(&mut self) -> Check<u64> {
         let highest = self
             .recorded()?
             .backups

@@ -116,6 +116,12 @@ impl World {
             .kill(lagging.iter().copied().take(brokers.len() / 2));
         self.work()?;
         self.primary.kill(those(|it| it != Volume::Untouched));
+        // As health advises: restores and empty starts go by the configuration.
+        if those(Volume::is_replaced).len() * 2 > brokers.len()
+            || volumes.contains(&Volume::RestoredAgain)
+        {
+            self.primary.configured = None;
+        }
         self.platform.exclusively(|| {
             brokers
                 .clone()

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
@@ -26,6 +27,7 @@ pub fn address(host: Host) -> IpAddr {
 
 #[derive(Default)]
 pub struct Switch {
+    sent_bytes: AtomicU64,
     delays: Mutex<BTreeMap<[IpAddr; 2], Duration>>,
     ports: Mutex<BTreeMap<SocketAddr, UnboundedSender<(Connection, SocketAddr)>>>,
     sockets: Mutex<BTreeMap<IpAddr, Vec<Weak<Mutex<DuplexStream>>>>>,
@@ -47,6 +49,11 @@ impl Switch {
         for socket in sockets.iter().flatten().filter_map(Weak::upgrade) {
             *socket.lock() = duplex(1).0;
         }
+    }
+
+    /// The bytes that all hosts have sent since the last call.
+    pub fn take_sent_bytes(&self) -> u64 {
+        self.sent_bytes.swap(0, Ordering::Relaxed)
     }
 
     /// Sets the delay in each direction. An endless one cuts the link.
@@ -186,7 +193,11 @@ impl AsyncWrite for Socket {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut *self.stream.lock()).poll_write(context, bytes)
+        let written = ready!(Pin::new(&mut *self.stream.lock()).poll_write(context, bytes))?;
+        self.switch
+            .sent_bytes
+            .fetch_add(written as u64, Ordering::Relaxed);
+        Poll::Ready(Ok(written))
     }
 
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {

@@ -39,6 +39,9 @@ pub fn enter(seed: u64, plant: Option<&'static Plant>, log: Option<&str>) {
     let compact_entries = if seed.is_multiple_of(3) { 10 } else { 10_000 };
     os::enter(seed, move || {
         skep_backup::testkit::simulate(plant.and_then(|plant| plant.bug));
+        skep_partition::testkit::plant_stale_routing(
+            plant.is_some_and(|plant| plant.stale_routing),
+        );
         skep_raft::testkit::configure(
             compact_entries,
             plant.map_or(Faults::NONE, |plant| plant.faults),

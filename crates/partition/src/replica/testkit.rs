@@ -65,7 +65,7 @@ pub struct Testkit {
 }
 
 thread_local! {
-    static STALE_ROUTING: Cell<bool> = const { Cell::new(false) };
+    pub(crate) static STALE_ROUTING: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Plants [`Faults::stale_routing`] in every replica that runs on this thread.

@@ -67,6 +67,7 @@ mod restored_cluster;
 mod returned_instances;
 mod rolling_upgrade;
 mod s3;
+mod scaling;
 mod search;
 mod search_access;
 mod security;

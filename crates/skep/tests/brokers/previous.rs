@@ -20,7 +20,7 @@ fn archives() -> Vec<PathBuf> {
 }
 
 /// A place with the data of the earlier build.
-fn place_of(archive: &Path) -> Place {
+pub fn place_of(archive: &Path) -> Place {
     let mut place = Place::new(2);
     place.serve_rest();
     let unpacked = Command::new("tar")
@@ -34,7 +34,7 @@ fn place_of(archive: &Path) -> Place {
 }
 
 /// Completes all jobs and takes another backup.
-fn goes_on(place: &Place, broker: Running, paid: u32, unpaid: u32) {
+pub fn goes_on(place: &Place, broker: Running, paid: u32, unpaid: u32) {
     // The index of an earlier release gets the phases of its jobs from the state.
     let waiting = await_job_types(place, |types| {
         types.len() == 2 && types[0]["waiting"] == unpaid && types[1]["waiting"] == paid
