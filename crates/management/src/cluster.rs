@@ -21,10 +21,10 @@ pub async fn cluster(State(admin): State<Arc<dyn Admin>>) -> Response {
     ok(async { describe(&*admin, state(&*admin).await?).await }.await)
 }
 
-/// The layout and its changes; `None` from an earlier release or a standby, which make no changes.
+/// The layout and its changes; `None` from an earlier release, which makes no changes.
 pub async fn state(admin: &dyn Admin) -> Reply<Option<ClusterState>> {
     match admin.call(GetClusterState {}).await {
-        Err(RequestError::Unsupported | RequestError::Conflict(_)) => Ok(None),
+        Err(RequestError::Unsupported) => Ok(None),
         state => state.map(Some),
     }
 }

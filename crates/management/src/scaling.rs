@@ -136,8 +136,9 @@ pub async fn cancel(
         input::require_empty(&body)?;
         let state = if Query::parse(query.as_deref(), &[])?.dry_run {
             let state = admin.call(GetClusterState {}).await?;
-            if state.pending.as_ref().is_none_or(|change| change.id != id) {
-                let text = format!("No change with the id {id} is running");
+            let mut ids = state.finished.iter().map(|change| change.id);
+            if state.pending.as_ref().is_none_or(|it| it.id != id) && ids.all(|it| it != id) {
+                let text = format!("There is no change of the layout with the id {id}");
                 return Err(RequestError::NotFound(text));
             }
             state

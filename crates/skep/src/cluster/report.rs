@@ -33,9 +33,7 @@ pub fn plan(plan: &PlanView) -> String {
         count(&plan.expected_topology),
     );
     if after > before {
-        text += &format!(
-            "The number of partitions rises from {before} to {after}. Added partitions cannot be removed.\n"
-        );
+        text += &format!("The number of partitions rises from {before} to {after}.\n");
     }
     text + &warnings(&plan.warnings)
 }
@@ -257,7 +255,7 @@ pub(super) mod tests {
   4. LATER\u{1b}
 
 Data to move: 2.00 KiB
-The number of partitions rises from 1 to 2. Added partitions cannot be removed.
+The number of partitions rises from 1 to 2.
 Warning: broker 3 is not running\u{1b}[2J
 ";
         assert_eq!(plan(&sample()), expected);
