@@ -1,6 +1,6 @@
 //! A partition that is added to a running one.
 
-use skep_engine::tables::{checkpoint, growth};
+use skep_engine::tables::{backups, checkpoint, growth};
 use skep_partition::{DryRun, Event, Refusal};
 use skep_protocol::{
     CheckpointId, CheckpointIntent, Command, EnvelopeBody, FeatureLevel, Growth, Key, LogEntry,
@@ -132,6 +132,9 @@ fn an_added_partition_joins_only_backups_that_count_it() {
         assert_eq!(added.uploads(), Vec::from_iter(later.map(CheckpointId)));
         let latest = checkpoint::latest(&added.replica.inspect().state).unwrap();
         assert_eq!(latest.id.0, later.unwrap_or(7));
+        let running = backups::all(&first.replica.inspect().state).unwrap();
+        let counts = Vec::from_iter(running.iter().map(|it| it.partition_count));
+        assert_eq!(counts, [None, Some(2)][..=usize::from(later.is_some())]);
     }
 }
 

@@ -150,7 +150,7 @@ async fn a_late_broker_joins_its_restore_and_a_repetition_gets_a_new_timeline() 
             peers.iter().copied().cloned().collect(),
         )));
         Arc::new(OwnedStore {
-            cluster_size: 3,
+            cluster_size: 3.into(),
             ..one
         })
     };
