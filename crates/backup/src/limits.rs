@@ -171,3 +171,7 @@ const _: () = assert!(RAW_BYTES_MAX < u32::MAX as usize);
 /// Smallest error of a clock that a restore reports, in milliseconds. Synchronised clocks differ by
 /// far less.
 pub const CLOCK_JUMP_MS: u64 = 10_000;
+
+/// How much later the archive of one partition may begin than those of others, before something is
+/// missing.
+pub(crate) const ARCHIVE_LAG_MS_MAX: u64 = 60_000;

@@ -176,6 +176,8 @@ impl Frontier<'_> {
         all.insert(0, first);
         let floor = all.iter().map(|one| one.floor).max().unwrap_or_default();
         let mut cut = self.choose(&all, floor).await?;
+        let newest = all[0].cover.iter().map(|name| name.cut).max();
+        let newest = newest.unwrap_or_default();
         for growth in growths(&all[0].cover, self.partition_count) {
             if cut <= growth.after {
                 break;
@@ -189,6 +191,12 @@ impl Frontier<'_> {
             };
             cut = match later {
                 Err(Halt::End | Halt::Gap(_)) if growth.after > floor => growth.after,
+                Err(Halt::End) if growth.is_overdue(newest.0.unsigned_abs()) => {
+                    let (first, last) = growth.added.into_inner();
+                    return Err(Halt::Gap(format!(
+                        "not all of the added partitions {first} to {last} have archived a cut"
+                    )));
+                }
                 later => later?,
             };
         }

@@ -13,6 +13,7 @@ use crate::chunk::root_hash;
 use crate::format::manifest::{PartitionIdentity, PartitionManifest};
 use crate::ids::PartitionId;
 use crate::journal::names::SegmentName;
+use crate::limits::ARCHIVE_LAG_MS_MAX;
 
 /// The partition whose state has the number of partitions.
 pub(crate) const COUNTING: PartitionId = PartitionId(1);
@@ -28,7 +29,15 @@ pub(crate) struct Growth {
     /// The last cut without them. All later ones have them.
     pub(crate) after: CutId,
     /// A later cut of partition 1, if there is one.
-    pub(crate) followed_by: Option<CutId>,
+    followed_by: Option<CutId>,
+}
+
+impl Growth {
+    /// Whether the added partitions should have an archive by the time of this cut.
+    pub(crate) fn is_overdue(&self, newest_ms: u64) -> bool {
+        let is_old = |cut: CutId| newest_ms > cut.0.unsigned_abs() + ARCHIVE_LAG_MS_MAX;
+        self.followed_by.is_some_and(is_old)
+    }
 }
 
 /// The growths beyond `count` partitions in consecutive segments of partition 1.

@@ -13,7 +13,7 @@ use crate::journal::moment::{JournalGap, Part, Stretch};
 use crate::journal::names::{JournalName, SegmentName, cover};
 use crate::journal::place::{Effect, LogPlace};
 use crate::journal::segment::{self, Segment};
-use crate::limits::MANIFEST_READS;
+use crate::limits::{ARCHIVE_LAG_MS_MAX, MANIFEST_READS};
 use crate::restore::partition::RestorableBackup;
 use crate::restore_error::RestoreError;
 use crate::retry::RetryPolicy;
@@ -21,10 +21,7 @@ use crate::retry::RetryPolicy;
 /// Index of the first log entry of a restored partition.
 pub const FIRST_OF_RESTORED: Index = Index(2);
 
-/// How much later the journal of one partition may begin than those of others, before something is
-/// missing.
-const LAG_MS_MAX: u64 = 60_000;
-/// The same in segments, for a partition without any.
+/// How many segments other partitions may have before one without any lacks something.
 const LAG_SEGMENTS_MAX: usize = 2;
 
 /// Up to where an archive is followed.
@@ -106,7 +103,7 @@ impl Survey {
     /// The first gap between the time of the place and the wanted one.
     pub(crate) fn gap(&self, time_ms: u64, until: Until) -> Option<JournalGap> {
         // All partitions have cuts soon after one has.
-        let is_overdue = self.newest_ms() > time_ms + LAG_MS_MAX;
+        let is_overdue = self.newest_ms() > time_ms + ARCHIVE_LAG_MS_MAX;
         let mut parts = self
             .partitions
             .iter()
@@ -115,10 +112,7 @@ impl Survey {
         let gaps = self.partitions.iter().filter_map(|(partition, ahead)| {
             let is_missing = match &ahead.growth {
                 None => ahead.part.is_none() && is_overdue || ahead.is_absent && have_others_begun,
-                Some(growth) => {
-                    let is_old = |cut: CutId| self.newest_ms() > cut.0.unsigned_abs() + LAG_MS_MAX;
-                    ahead.part.is_none() && growth.followed_by.is_some_and(is_old)
-                }
+                Some(growth) => ahead.part.is_none() && growth.is_overdue(self.newest_ms()),
             };
             let nothing = is_missing.then(|| "nothing behind it is stored".to_owned());
             Some(JournalGap {

@@ -165,6 +165,21 @@ async fn a_standby_steps_across_a_growth_when_all_have_archived() {
     }
 }
 
+#[tokio::test]
+async fn an_archive_that_never_begins_becomes_a_gap() {
+    let ((store, mut logs), recent) = (cluster(3).await, RecentSegments::default());
+    logs[0].record(90_000);
+    let last = logs[0].next() - 1;
+    logs[0].store(&store, CLUSTER, &[(last, last + 1)]).await;
+    let gap = find(&store, Wanted::Newest).await.gap.unwrap();
+    assert_eq!((gap.partition, gap.after_ms), (PartitionId(4), 12_000));
+    let mut planner = planner(&store, 2).await;
+    let goal = planner.goal(None, u64::MAX).unwrap();
+    let rebase = planner.rebase(&goal, &recent).await.unwrap().unwrap();
+    let next = planner.next((&rebase.cursor, &goal), Stride::Normal, &recent);
+    assert!(matches!(next.await, Ok(Next::Gap(why)) if why.contains("3 to 4")));
+}
+
 /// Begins a cluster of four partitions at a cut, which has two more cuts.
 async fn restore(store: &BlobRef, cut: i64, begins: [(u64, i64); 4]) {
     let origin = Origin {
