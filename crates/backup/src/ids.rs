@@ -31,3 +31,6 @@ impl fmt::Display for PartitionId {
         self.0.fmt(f)
     }
 }
+
+/// The partition whose state has the number of partitions.
+pub(crate) const COUNTING: PartitionId = PartitionId(1);

@@ -72,15 +72,7 @@ pub async fn take(
         requested: id.0,
         latest: highest,
     };
-    if highest > id.0 || latest.ids.iter().all(|latest| *latest == Some(id.0)) {
-        return Err(stale);
-    }
-    // A partition that is being added lacks the id of a backup that is complete without it.
-    if highest == id.0
-        && let Ok(Ok(stored)) = timeout(time_limit, node.stored_backup(id)).await
-        && stored.state == BackupState::Completed
-        && stored.details.len() < latest.ids.len()
-    {
+    if highest > id.0 || highest == id.0 && is_taken(node, id, &latest, time_limit).await {
         return Err(stale);
     }
     if latest.is_mixed {
@@ -142,6 +134,23 @@ pub async fn take(
             latest: highest,
         })
     }
+}
+
+/// Whether all partitions of a backup have its checkpoint. One that is being added lacks the id of
+/// a backup that is complete without it.
+async fn is_taken(
+    node: &dyn BackupNode,
+    id: BackupId,
+    latest: &Checkpoints,
+    time_limit: Duration,
+) -> bool {
+    if latest.ids.iter().all(|latest| *latest == Some(id.0)) {
+        return true;
+    }
+    let Ok(Ok(stored)) = timeout(time_limit, node.stored_backup(id)).await else {
+        return false;
+    };
+    stored.state == BackupState::Completed && stored.details.len() < latest.ids.len()
 }
 
 /// Takes a backup with the next free id.

@@ -15,9 +15,6 @@ use crate::ids::PartitionId;
 use crate::journal::names::SegmentName;
 use crate::limits::ARCHIVE_LAG_MS_MAX;
 
-/// The partition whose state has the number of partitions.
-pub(crate) const COUNTING: PartitionId = PartitionId(1);
-
 /// Index of the first log entry of a partition that begins empty.
 pub const FIRST_OF_EMPTY: Index = Index(0);
 

@@ -14,8 +14,7 @@ use skep_protocol::{CutId, DecodeError, Epoch, Index, LogEntry, Position, Sequen
 
 use crate::chunk::ChunkError;
 use crate::error::BackupError;
-use crate::ids::PartitionId;
-use crate::journal::growth::COUNTING;
+use crate::ids::{COUNTING, PartitionId};
 use crate::journal::names::{JournalName, SegmentName};
 use crate::journal::place::{Effect, LogHash, LogPlace, StoredEntry};
 use crate::limits::SEGMENT_RAW_BYTES_MAX;

@@ -133,7 +133,7 @@ impl Log {
         let mut draft = SegmentDraft::after(self.partition, self.begin);
         let mut place = self.begin;
         for entry in &self.entries {
-            if draft.end().next.0 == first {
+            if draft.end().next.0 <= first {
                 place = draft.end();
                 draft = SegmentDraft::after(self.partition, place);
             }

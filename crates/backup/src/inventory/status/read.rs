@@ -10,8 +10,7 @@ use crate::error::BackupError;
 use crate::format::layout::BackupObject;
 use crate::format::manifest::{ClusterManifest, PartitionManifest, PartitionSummary};
 use crate::format::marker::{is_deleted, read_failed, read_started};
-use crate::ids::{BackupId, PartitionId};
-use crate::journal::growth::COUNTING;
+use crate::ids::{BackupId, COUNTING, PartitionId};
 use crate::limits::{MANIFEST_READS, PARTITIONS_MAX};
 use crate::retry::RetryPolicy;
 
