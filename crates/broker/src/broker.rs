@@ -23,6 +23,7 @@ use skep_cluster::membership::Departure;
 use skep_cluster::partition::Partitions;
 use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
+use skep_cluster::scaling::{Host, Supervisor};
 use skep_cluster::{batch_operations, disk, global_listeners, layout, monitor};
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
@@ -56,8 +57,7 @@ use crate::management::service::AdminService;
 use crate::management::site::PrimarySite;
 use crate::metrics::Metrics;
 use crate::replicas::Shared;
-use crate::replicas::supervisor::Supervisor;
-use crate::scaling::{self, BrokerHost};
+use crate::scaling;
 use crate::servers::{exposure, serve_clients, serve_management};
 use crate::storage::Storage;
 use crate::{BrokerError, Environment, cluster, membership, time_zone};
@@ -120,16 +120,10 @@ impl Broker {
         let log = open_log(&config, &storage.data)?;
         let (store, data, continuity) = storage.check_log(&config, &log).await;
         let governed = govern_by(&log)?;
-        let write_back = start_write_back()?;
         let certificates = Arc::new(Certificates::default());
         let metrics = Metrics::new(&certificates);
         let internal = cluster::listen_to_nodes(&config, network.clone()).await?;
         let (router, receivers) = cluster::make_router(&config);
-        router
-            .local
-            .node
-            .clock
-            .set_pending(config.cluster.size() > 1);
         open_indexes(&config, &router.local)?;
         let identity = in_place::identity::open(&config, &router)?;
         let record = crate::record::open(&config, &data, &router, &exporters)?;
@@ -144,7 +138,7 @@ impl Broker {
             log: log.clone(),
             store_options: StoreOptions::default(),
             router: Arc::clone(&router),
-            write_back: Arc::clone(&write_back),
+            write_back: start_write_back()?,
             backups: store.as_ref().map(backups),
             transfers: move_content(&metrics, &router),
             fence: open_fence(&config, &router, &data)?,
@@ -152,25 +146,18 @@ impl Broker {
             exporter_control: crate::exporter_control::open(&config, &record, &router, &exporters),
             record,
         };
-        let supervisor = Supervisor::new(&shared, receivers);
-        let (scaling, port_requests) = scaling::open(&shared, &supervisor, internal.is_some());
-        let node = managed(&shared, store, &keeper, &metrics, &identity, scaling);
+        let supervisor = scaling::supervisor(&shared, receivers);
+        let (host, requests) = Host::new(&supervisor, internal.is_some(), request_timeout(&config));
+        let node = managed(&shared, store, &keeper, &metrics, &identity, host);
         let (management, monitor) = management_api(&config, &node, environment, checks);
         node.site.check_start().await?;
         supervisor.start().await;
         let disk_watch = start_disk_watch(&config, &data, &log, &router.local)?;
         let (stop, stopped) = watch::channel(false);
         let mut servers = lead_on(&shared, &node, identity, &stopped);
-        let joining = Joining {
-            shared: shared.clone(),
-            monitor: Arc::clone(&monitor),
-            management: Arc::clone(&management),
-            certificates: Arc::clone(&certificates),
-            stopped: stopped.clone(),
-        };
-        servers.push(joining.start(internal, port_requests, network.clone())?);
-        let supervising = Arc::clone(&supervisor).run(shutdown::requested(stopped.clone()));
-        servers.push(tokio::spawn(supervising));
+        let joining = Joining::new(&shared, &monitor, (&management, &certificates), &stopped);
+        servers.push(joining.start(internal, requests, network.clone())?);
+        servers.push(supervisor.spawn(shutdown::requested(stopped.clone())));
         let counted = (Arc::clone(&metrics.calls), &certificates);
         let api = (Api::clone(&management), counted);
         let (listening, apis) = serve(&config, network, api, monitor).await?;
@@ -184,7 +171,7 @@ impl Broker {
             servers,
             stop,
             disk_watch,
-            write_back,
+            write_back: shared.write_back,
             exporters,
             log,
             governed,
@@ -296,7 +283,11 @@ fn lead_on(
     let mut work = vec![batch_operations::start(&router.local, stopped)];
     let scaling = join(
         Arc::clone(&node.scaling).run(),
-        scaling::follow_layout(shared.clone()),
+        layout::follow(
+            Arc::clone(&shared.config),
+            Arc::clone(router),
+            Arc::clone(&shared.exporters),
+        ),
     )
     .map(drop);
     work.push(tokio::spawn(unless(
@@ -381,7 +372,7 @@ fn managed(
     keeper: &Arc<KeeperSettings>,
     metrics: &Arc<Metrics>,
     identity: &Arc<Keeper>,
-    host: BrokerHost,
+    host: Host,
 ) -> Arc<ManagedNode> {
     let (config, router) = (&shared.config, &shared.router);
     if let Some(store) = &store {
@@ -392,7 +383,7 @@ fn managed(
     let in_place = in_place::start(config, router, identity);
     let owned = store.as_ref().map(|store| Arc::clone(&store.owned));
     Arc::new_cyclic(|node| ManagedNode {
-        scaling: host.into_scaling(node.clone()),
+        scaling: scaling::open(host, node.clone()),
         partitions: Arc::clone(&router.local.partitions),
         router: Arc::clone(router),
         store,

@@ -3,13 +3,13 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::partition::{Partition, Partitions};
 use skep_cluster::peers::{NodeHandler, tell_status};
 use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
+use skep_cluster::scaling::PortRequests;
 use skep_cluster::topology::{ClusterView, shape_of};
 use skep_config::{BrokerConfig, InternalConfig};
 use skep_consumers::exporters::Exporters;
@@ -21,7 +21,7 @@ use skep_system::clock::process_nonce;
 use skep_system::shutdown::{requested, unless};
 use skep_tls::{Network, Sockets};
 use skep_transport::{DRILL_SUFFIX, Identity, Transport};
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::{info, warn};
 
@@ -58,6 +58,7 @@ pub fn make_router(config: &BrokerConfig) -> (Arc<Router>, Vec<Receiver>) {
         .collect();
     let partitions = Partitions::new(Arc::clone(&view), all);
     let router = Router::new(own, LocalPartitions::new(partitions, limits));
+    router.local.node.clock.set_pending(layout.size() > 1);
     (Arc::new(router), receivers)
 }
 
@@ -89,69 +90,6 @@ pub async fn listen_to_nodes(
     Ok(bound
         .inspect_err(|error| warn!(%error, "no other broker can join this one"))
         .ok())
-}
-
-/// Opens the internal port of a single broker when its cluster grows.
-pub struct PortSwitch {
-    is_open: Arc<AtomicBool>,
-    requests: mpsc::Sender<oneshot::Sender<Result<(), String>>>,
-}
-
-/// The other end of a [`PortSwitch`].
-pub struct PortRequests {
-    is_open: Arc<AtomicBool>,
-    requests: mpsc::Receiver<oneshot::Sender<Result<(), String>>>,
-}
-
-impl PortSwitch {
-    pub fn new(is_open: bool) -> (PortSwitch, PortRequests) {
-        let (is_open, (sender, requests)) = (Arc::new(AtomicBool::new(is_open)), mpsc::channel(1));
-        let switch = PortSwitch {
-            is_open: Arc::clone(&is_open),
-            requests: sender,
-        };
-        (switch, PortRequests { is_open, requests })
-    }
-
-    pub fn is_open(&self) -> bool {
-        self.is_open.load(Ordering::Acquire)
-    }
-
-    /// The error is in words for the operator.
-    pub async fn open(&self) -> Result<(), String> {
-        if self.is_open() {
-            return Ok(());
-        }
-        let (sender, answer) = oneshot::channel();
-        // If the broker is stopping, the sender is dropped.
-        let _ = self.requests.send(sender).await;
-        let answer = answer
-            .await
-            .unwrap_or_else(|_| Err("The broker is stopping".to_owned()));
-        answer.or_else(|reason| self.is_open().then_some(()).ok_or(reason))
-    }
-}
-
-impl PortRequests {
-    /// Binds the port at the first request for which that succeeds, and joins the cluster.
-    pub async fn serve(
-        mut self,
-        config: &BrokerConfig,
-        network: Network,
-        join: impl Fn(InternalPort<'_>) -> Result<JoinHandle<()>, BrokerError>,
-    ) {
-        while let Some(internal) = &config.cluster.internal
-            && let Some(request) = self.requests.recv().await
-        {
-            let joined = bind(internal, network.clone()).await.and_then(&join);
-            self.is_open.store(joined.is_ok(), Ordering::Release);
-            // The requester may have gone.
-            let _ = request.send(joined.map(drop).map_err(|error| error.to_string()));
-            if self.is_open.load(Ordering::Acquire) {
-                return;
-            }
-        }
-    }
 }
 
 async fn bind(
@@ -230,14 +168,28 @@ pub fn join(
 
 /// What a primary needs to join its cluster, at its start or when it grows.
 pub struct Joining {
-    pub shared: Shared,
-    pub monitor: Arc<ProtectionMonitor>,
-    pub management: Arc<Api>,
-    pub certificates: Arc<Certificates>,
-    pub stopped: watch::Receiver<bool>,
+    shared: Shared,
+    monitor: Arc<ProtectionMonitor>,
+    management: Arc<Api>,
+    certificates: Arc<Certificates>,
+    stopped: watch::Receiver<bool>,
 }
 
 impl Joining {
+    pub fn new(
+        shared: &Shared,
+        monitor: &Arc<ProtectionMonitor>,
+        (management, certificates): (&Arc<Api>, &Arc<Certificates>),
+        stopped: &watch::Receiver<bool>,
+    ) -> Joining {
+        Joining {
+            shared: shared.clone(),
+            monitor: Arc::clone(monitor),
+            management: Arc::clone(management),
+            certificates: Arc::clone(certificates),
+            stopped: stopped.clone(),
+        }
+    }
     /// Joins through a bound port, or else waits for a request to open it.
     pub fn start(
         self,
@@ -250,9 +202,16 @@ impl Joining {
         }
         let stopped = requested(self.stopped.clone());
         Ok(tokio::spawn(unless(stopped, async move {
-            requests
-                .serve(&self.shared.config, network, |port| self.join(port))
-                .await;
+            let Some(internal) = &self.shared.config.cluster.internal else {
+                return;
+            };
+            let open = || async {
+                let joined = bind(internal, network.clone())
+                    .await
+                    .and_then(|port| self.join(port));
+                joined.map(drop).map_err(|error| error.to_string())
+            };
+            requests.serve(open).await;
         })))
     }
 

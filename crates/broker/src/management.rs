@@ -3,7 +3,7 @@
 pub mod instances;
 mod keeping;
 pub mod recovery;
-pub mod report;
+mod report;
 pub mod service;
 pub mod site;
 

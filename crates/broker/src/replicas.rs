@@ -1,8 +1,6 @@
 //! Starts a replica: its store, consensus, exporters and thread.
 
 mod initialized_file;
-mod roll_call;
-pub mod supervisor;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -18,6 +16,7 @@ use skep_cluster::catch_up::others::Others;
 use skep_cluster::catch_up::stored::StoredReplica;
 use skep_cluster::exporters::ExporterControl;
 use skep_cluster::fence::FenceFile;
+use skep_cluster::layout::budget_shares;
 use skep_cluster::membership::Membership;
 use skep_cluster::partition::Partition;
 use skep_cluster::peers::Members;
@@ -39,7 +38,6 @@ use skep_partition::{
 };
 use skep_protocol::{NodeId, PartitionId};
 use skep_raft::{RaftHandle, RaftNode, RaftOptions, RaftPeers, Subscribers};
-use skep_record::changes::expected_layout;
 use skep_state::{StateError, Store};
 use skep_store::{Compact, PartitionStore, StoreError, StoreOptions, WriteBack};
 use skep_system::clock::{now_ms, process_nonce};
@@ -221,17 +219,6 @@ fn connect_to_node(
     Ok(())
 }
 
-/// The number of replicas that share the memory budget, now or after the running change.
-fn budget_shares(shared: &Shared) -> usize {
-    let expected = shared
-        .record
-        .register
-        .record()
-        .map(|it| expected_layout(&it));
-    let expected = expected.map_or(0, |it| it.partitions_of(shared.config.node_id).len());
-    expected.max(shared.config.local_partitions())
-}
-
 /// Whether another broker has a voter of the partition.
 fn has_other_voters(shared: &Shared, id: PartitionId) -> bool {
     shared.config.cluster.replicas(id.0) != [shared.config.node_id]
@@ -239,7 +226,10 @@ fn has_other_voters(shared: &Shared, id: PartitionId) -> bool {
 
 fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
     let routing = shared.config.cluster.layout().routing;
-    let (memory, here) = (shared.config.memory, budget_shares(shared));
+    let (memory, here) = (
+        shared.config.memory,
+        budget_shares(&shared.config, &shared.router),
+    );
     let continuous = journal_of(shared).map(|(continuous, _)| continuous);
     ReplicaConfig {
         partition: id,
@@ -483,7 +473,8 @@ fn raft_options(
         caution: elections.timeout * 8,
         is_copy: shared.data.is_copy(),
         first_term: now_ms(),
-        backlog_bytes_max: (shared.config.memory.replay() / budget_shares(shared)) as u64,
+        backlog_bytes_max: (shared.config.memory.replay()
+            / budget_shares(&shared.config, &shared.router)) as u64,
         ..RaftOptions::new(u64::from(shared.config.node_id), members)
     }
 }

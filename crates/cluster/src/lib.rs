@@ -2,6 +2,7 @@
 //! other than Raft (catch-up, roll call, agreement on backups).
 
 pub mod access_checks;
+mod announcements;
 pub mod backups;
 pub mod batch_operations;
 pub mod catch_up;

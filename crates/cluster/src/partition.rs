@@ -316,7 +316,7 @@ mod tests {
         let view = ClusterView::of_broker(NodeId(0), String::new(), shape, [id], None);
         let (inbox, _receiver) = skep_partition::inbox(FlowControl::default());
         let partitions = Partitions::new(Arc::new(view), vec![Partition::new(id, inbox)]);
-        let partition = &partitions.all[0];
+        let partition = &partitions.get(id).unwrap();
         // The first half of `set_role`.
         partition.leads.store(true, Ordering::Release);
         assert!(!partitions.is_settled(partition));

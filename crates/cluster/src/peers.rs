@@ -1,5 +1,6 @@
 //! Connections to the other nodes, and the handling of their messages.
 
+mod consensus;
 mod layout;
 mod record;
 mod reporter;
@@ -22,26 +23,26 @@ use skep_protocol::node_message::{
     self, ManagementRequest, NodeAnswer, NodeMessage, NodeRequest, NodeStatus,
 };
 use skep_protocol::{Envelope, NodeId, PartitionId, Tenant};
-use skep_raft::{FetchedContent, Offer, PeerError, RaftPeers};
 use skep_transport::{Channel, GATEWAY_MIN, Handler, Identity, RequestError, SendError, Transport};
 use tokio::sync::Notify;
 use tracing::{debug, warn};
 
+pub use self::consensus::Members;
+pub(crate) use self::layout::Surveyed;
 pub(crate) use self::reporter::Reporter;
 pub use self::status::tell_status;
 use crate::access_checks::{AccessChecks, declared_in};
-use crate::catch_up::fetch::{self, Leader};
+use crate::announcements::Layouts;
+use crate::catch_up::fetch::Leader;
 use crate::catch_up::turns::Turns;
 use crate::catch_up::{Transfers, serve};
 use crate::drain::{participant, wire};
-use crate::layout::Layouts;
 use crate::local_partitions::LocalPartitions;
 use crate::record::handshake::{self, PeerIdentities};
 use crate::record::level3::UnaskedBrokers;
 use crate::rights_cache::UNKNOWN_RIGHTS;
 use crate::roll_call;
 use crate::roll_call::Standing;
-use crate::scaling::Scaling;
 use crate::topology::ClusterView;
 
 /// Messages of the consensus.
@@ -72,7 +73,7 @@ pub struct Peers {
     /// Only set on a broker. It owns this, hence the weak reference.
     pub(crate) membership: OnceLock<Weak<dyn Reporter>>,
     /// Only set on a broker of a primary. It owns this, hence the weak reference.
-    pub(crate) scaling: OnceLock<Weak<Scaling>>,
+    pub(crate) scaling: OnceLock<Weak<dyn Surveyed>>,
     pub(crate) layouts: Layouts,
     /// Notified when a node has connected that has not received any status yet.
     greet: Notify,
@@ -284,78 +285,6 @@ impl Leader for RemoteLeader {
                 .boxed(),
             None => async move { Err(SendError::NotConnected(node).into()) }.boxed(),
         }
-    }
-}
-
-/// The connections to other nodes, as a partition's consensus uses them.
-pub struct Members(pub Arc<Peers>);
-
-impl RaftPeers for Members {
-    fn call(
-        &self,
-        group: u32,
-        target: u64,
-        request: Bytes,
-        time_limit: Duration,
-    ) -> BoxFuture<'static, Result<Bytes, PeerError>> {
-        let (Some(transport), Ok(node)) = (self.0.transport.get(), u32::try_from(target)) else {
-            return async { Err(PeerError::NotConnected) }.boxed();
-        };
-        let request = node_message::encode_raft(PartitionId(group), &request);
-        // Queued here and not when the future is first polled, so that calls keep their order.
-        let answer = transport.request(NodeId(node), CONSENSUS, request.into(), time_limit);
-        answer.map(|answer| answer.map_err(peer_error)).boxed()
-    }
-
-    fn offer(&self, group: u32) -> BoxFuture<'static, Result<Offer, String>> {
-        let Some(transfers) = self.0.transfers.get().cloned() else {
-            return async { Err("the node has just started".to_owned()) }.boxed();
-        };
-        async move {
-            let offered = serve::offer(&transfers, PartitionId(group)).await;
-            offered.map_err(|error| error.to_string())
-        }
-        .boxed()
-    }
-
-    fn fetch(
-        &self,
-        group: u32,
-        from: u64,
-        ticket: Bytes,
-    ) -> BoxFuture<'static, Result<Box<dyn FetchedContent>, String>> {
-        let (Some(transfers), Ok(node)) = (self.0.transfers.get().cloned(), u32::try_from(from))
-        else {
-            return async { Err("the node has just started".to_owned()) }.boxed();
-        };
-        let (nodes, node) = (Arc::clone(&self.0), NodeId(node));
-        async move {
-            let leader = nodes.content_of(node);
-            let fetched = fetch::fetch(&transfers, leader, PartitionId(group), node, &ticket).await;
-            let fetched = fetched.map_err(|error| error.to_string())?;
-            Ok(Box::new(fetched) as Box<dyn FetchedContent>)
-        }
-        .boxed()
-    }
-
-    fn has_commands(&self) -> bool {
-        skep_governor::has_commands()
-    }
-
-    fn turn(&self, _group: u32, bytes: usize) -> BoxFuture<'static, ()> {
-        self.0.turns.clone().wait(bytes).boxed()
-    }
-}
-
-fn peer_error(error: RequestError) -> PeerError {
-    match error {
-        RequestError::NotSent(SendError::NotConnected(_)) => PeerError::NotConnected,
-        RequestError::NotSent(SendError::Full(_)) => PeerError::Busy,
-        RequestError::NotSent(error @ SendError::TooLarge { .. }) => {
-            PeerError::Refused(error.to_string())
-        }
-        RequestError::Lost(_) | RequestError::Timeout(_) => PeerError::NoAnswer,
-        RequestError::Refused { reason, .. } => PeerError::Refused(reason),
     }
 }
 

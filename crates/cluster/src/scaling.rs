@@ -3,21 +3,25 @@
 //! This file answers operators. `skep_record::changes` has the plans and their steps.
 
 mod execute;
+mod first_start;
 mod force;
+mod host;
 mod notices;
+mod parts;
+mod port;
 mod replicas;
+mod supervisor;
 mod survey;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::future::BoxFuture;
 use skep_admin::record::ClusterRecord;
 use skep_admin::scaling::{ClusterState, Plan};
 use skep_admin::{ChangeCluster, Reply, RequestError};
 use skep_config::BrokerConfig;
-use skep_protocol::{Feature, NodeId, PartitionId};
+use skep_protocol::{Feature, NodeId};
 use skep_record::changes::{self, Facts, PlanError, StepId};
 use skep_record::{ChangeError, Register};
 use skep_system::clock::now_ms;
@@ -25,44 +29,18 @@ use skep_transport::GATEWAY_MIN;
 use tokio::time::timeout;
 use tracing::{info, warn};
 
+use self::host::Usage;
+pub use self::host::{Host, Obstacle};
+pub use self::parts::Parts;
+pub use self::port::PortRequests;
+pub use self::supervisor::{Start, Supervisor};
 use crate::membership::Membership;
+use crate::peers::Surveyed;
 use crate::router::Router;
 
 /// How long a request waits for new brokers after it has opened the internal port. They dial it
 /// every second.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// The broker, as a change needs it.
-pub trait Host: Send + Sync {
-    /// Why the cluster must not change now: it is fenced, or being restored.
-    fn obstacle(&self) -> BoxFuture<'_, Option<String>>;
-    /// Whether the port for other nodes is open.
-    fn has_internal_port(&self) -> bool;
-    /// Opens that port, and moves into the partitions what only this broker has. Can be repeated.
-    fn prepare_for_peers(&self) -> BoxFuture<'_, Reply<()>>;
-    /// The disk space.
-    fn usage(&self) -> BoxFuture<'_, Usage>;
-    /// Whether the broker runs a replica of a partition, or has data of it.
-    fn has_replica(&self, partition: PartitionId) -> bool;
-    /// The same for any partition.
-    fn has_replicas(&self) -> bool;
-    /// Why a learner that has the log must not be promoted yet.
-    fn join_obstacle(&self, partition: PartitionId) -> BoxFuture<'_, Option<String>>;
-    /// Why a replica must not leave yet.
-    fn leave_obstacle(&self, partition: PartitionId) -> BoxFuture<'_, Option<String>>;
-    /// Restarts a replica, with these voters instead of those in its log.
-    fn force_voters(&self, partition: PartitionId, voters: Vec<u32>) -> BoxFuture<'_, ()>;
-}
-
-/// The disk space of a broker.
-#[derive(Debug, Clone, Default, serde::Serialize, serde::Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-pub struct Usage {
-    /// What is free beyond the reserve.
-    pub free_bytes: Option<u64>,
-    /// The size of each replica's state and index.
-    pub partition_bytes: BTreeMap<u32, u64>,
-}
 
 /// A broker's part in changes of its cluster.
 pub struct Scaling {
@@ -70,19 +48,21 @@ pub struct Scaling {
     router: Arc<Router>,
     register: Arc<Register>,
     membership: Arc<Membership>,
-    host: Box<dyn Host>,
+    host: Host,
+    obstacle: Obstacle,
     /// What the step that this broker executes waits for.
     waiting: Mutex<Option<(StepId, String)>>,
 }
 
 impl Scaling {
     /// For a broker that has not joined its cluster yet.
-    pub fn new(
-        config: &Arc<BrokerConfig>,
-        router: &Arc<Router>,
-        membership: &Arc<Membership>,
-        host: Box<dyn Host>,
-    ) -> Arc<Scaling> {
+    pub fn new(host: Host, obstacle: Obstacle) -> Arc<Scaling> {
+        let Parts {
+            config,
+            router,
+            membership,
+            ..
+        } = &host.parts.clone();
         let register = router.nodes.record().expect("a primary has a register");
         let scaling = Arc::new(Scaling {
             config: Arc::clone(config),
@@ -90,12 +70,14 @@ impl Scaling {
             register: Arc::clone(register),
             membership: Arc::clone(membership),
             host,
+            obstacle,
             waiting: Mutex::default(),
         });
+        let surveyed: Arc<dyn Surveyed> = scaling.clone();
         router
             .nodes
             .scaling
-            .get_or_init(|| Arc::downgrade(&scaling));
+            .get_or_init(|| Arc::downgrade(&surveyed));
         scaling
     }
 
@@ -135,12 +117,12 @@ impl Scaling {
     /// Plans a change, and starts it unless this is a dry run.
     pub async fn change(&self, request: ChangeCluster) -> Reply<Plan> {
         self.require_record()?;
-        if let Some(reason) = self.host.obstacle().await {
+        if let Some(reason) = (self.obstacle)().await {
             return Err(refused(&reason));
         }
         let (mut plan, mut is_lossy) = self.plan(&request).await?;
-        let is_opening = !plan.expected.brokers.is_subset(&plan.current.brokers)
-            && !self.host.has_internal_port();
+        let is_opening =
+            !plan.expected.brokers.is_subset(&plan.current.brokers) && !self.host.port.is_open();
         if is_opening && request.dry_run {
             plan.warnings.push(self.port_warning()?);
         }

@@ -102,7 +102,7 @@ pub(crate) fn names(folder: &Path) -> Result<Vec<String>, RestoreError> {
 }
 
 /// The size of all files below a folder, as far as they can be read.
-pub(crate) fn bytes_below(folder: &Path) -> u64 {
+pub fn bytes_below(folder: &Path) -> u64 {
     let mut pending = vec![folder.to_owned()];
     let mut bytes = 0;
     while let Some(folder) = pending.pop() {

@@ -30,6 +30,7 @@ pub use decisions::{AtStart, Census, Promise};
 pub use directory::{DataDir, given_index, lock_within, partition_directory};
 pub use error::{OpenError, OwnerError};
 pub use fence::FenceRecord;
+pub use files::bytes_below;
 pub use generation::Places;
 pub use hold::{BROKER_LOCK, Hold, is_at};
 pub use identity::{AdminRequest, AdminResponse, IdentityFile, KeptIdentity};

@@ -4,12 +4,12 @@ use clap::ValueEnum;
 
 use crate::checks::promises::backup;
 use crate::operations::Operation::*;
-use crate::operations::Step;
 use crate::operations::copies::{self, Origin, Purpose};
 use crate::operations::damage::Object;
 use crate::operations::scaling::{Change, Disturbance};
 use crate::operations::standby::RoleChange;
 use crate::operations::volumes::Volume;
+use crate::operations::{Operation, Step};
 use crate::platform::bucket::{Fault, Injection, Requests};
 use crate::settings::{Retention, Settings};
 

@@ -28,8 +28,7 @@ pub struct Site {
     pub settings: Settings,
     /// The size in its configuration, if a change has left that behind.
     pub configured: Option<Shape>,
-    /// Whether it may have more partitions than its settings say.
-    pub is_growing: bool,
+
     /// The orders that it should have.
     pub orders: Orders,
     platform: Platform,
@@ -51,7 +50,7 @@ impl Site {
             id,
             settings,
             configured: None,
-            is_growing: false,
+
             orders: Orders::new(),
             platform: platform.clone(),
             directory: directory.to_owned(),

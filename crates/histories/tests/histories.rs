@@ -168,6 +168,32 @@ fn planted_bugs_of_standbys_are_found() {
 }
 
 #[test]
+fn clusters_grow_shrink_and_are_repaired() {
+    let seed = std::env::var("SKEP_HISTORY_SEED");
+    let size = seed.map_or("--seed=0 --seeds=8".to_owned(), |seed| {
+        format!("--seed={seed} --seeds=160")
+    });
+    for scenario in ["scaling", "repair"] {
+        assert_passes(&format!("--scenario={scenario} {size} --jobs=2"));
+    }
+}
+
+#[test]
+fn planted_bugs_of_changes_are_found() {
+    assert_finds(
+        "scaling",
+        &[("early-vote", "serves"), ("stale-routing", "routing")],
+    );
+}
+
+#[test]
+fn large_clusters_work() {
+    // The fourth has 30 brokers and 128 partitions.
+    let seeds = std::env::var("SKEP_HISTORY_SEED").map_or(2, |_| 4);
+    assert_passes(&format!("--scenario=size --seed=0 --seeds={seeds}"));
+}
+
+#[test]
 fn role_changes_survive_a_fault_at_each_write() {
     for (scenario, seeds) in [("switchover", 90), ("promotion", 48)] {
         let trace = assert_passes(&format!(

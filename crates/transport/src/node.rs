@@ -406,6 +406,8 @@ mod tests {
         Arc::new(Shared {
             network: Network::Tcp,
             peers: Peers::new(own.node, handler.clone()),
+            shape: Mutex::new(own.shape),
+            untried_contacts: AtomicUsize::new(0),
             own,
             security: None,
             addresses: Addresses::default(),

@@ -143,7 +143,7 @@ fn refusal(partition: &Partition, leader: Option<NodeId>) -> Option<String> {
 }
 
 /// Bytes of all files below a directory. Files may go meanwhile.
-pub fn bytes_below(directory: &Path) -> io::Result<u64> {
+fn bytes_below(directory: &Path) -> io::Result<u64> {
     let mut bytes = 0;
     let mut open = vec![directory.to_owned()];
     while let Some(directory) = open.pop() {

@@ -1,5 +1,7 @@
 //! Carries the messages about the layout and its changes.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
@@ -7,6 +9,15 @@ use skep_protocol::NodeId;
 use skep_transport::{GATEWAY_MIN, Shape, Transport};
 
 use super::{NodeHandler, Peers};
+
+/// Answers the broker that plans or executes a change.
+pub(crate) trait Surveyed: Send + Sync {
+    /// `None` if the request is of another kind.
+    fn answer_survey(
+        self: Arc<Self>,
+        request: &[u8],
+    ) -> Option<BoxFuture<'static, Result<Bytes, String>>>;
+}
 
 impl Peers {
     pub(crate) fn set_shape(&self, shape: Shape) {
@@ -37,7 +48,7 @@ impl NodeHandler {
         let nodes = self.nodes.upgrade().filter(|_| from < GATEWAY_MIN)?;
         match nodes.layouts.answer(&self.view, from, request) {
             Some(answer) => Some(std::future::ready(Ok(answer)).boxed()),
-            None => nodes.scaling.get()?.upgrade()?.serve(request),
+            None => nodes.scaling.get()?.upgrade()?.answer_survey(request),
         }
     }
 }

@@ -178,10 +178,10 @@ mod tests {
         let foreign = directory(&place, "foreign", Some((0, "elsewhere")));
         assert!(judge(one, &replaced) && judge(one, &partner));
         assert!(!judge(one, &foreign));
-        assert!(!met.is_foreign(3), "it may be the other one");
+        assert!(!met.is_foreign(&[0, 1, 2]), "it may be the other one");
         assert!(!judge(two, &foreign));
-        assert!(met.is_foreign(3));
-        assert!(judge(two, &partner) && !met.is_foreign(3));
+        assert!(met.is_foreign(&[0, 1, 2]));
+        assert!(judge(two, &partner) && !met.is_foreign(&[0, 1, 2]));
         let silent = met.judge(&here, zero, one, Bytes::new());
         assert_eq!(silent, Ok(()), "an earlier release sends no payload");
     }

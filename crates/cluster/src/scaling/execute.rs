@@ -61,7 +61,7 @@ impl Scaling {
             return false;
         }
         // Without a quorum, this copy of the record may be outdated.
-        let outcome = match self.host.obstacle().await {
+        let outcome = match (self.obstacle)().await {
             Some(reason) => Outcome::Waiting(reason),
             None if !self.register.has_quorum() => {
                 Outcome::Waiting("A majority of the brokers is not connected".to_owned())

@@ -15,6 +15,7 @@ use skep_system::clock::now_ms;
 use tokio::time::timeout;
 
 use super::{Scaling, Usage, zones};
+use crate::peers::Surveyed;
 
 /// Version and kind of a request.
 const HEADER: [u8; 2] = [1, 114];
@@ -62,9 +63,8 @@ impl Answer {
     }
 }
 
-impl Scaling {
-    /// Answers another broker; `None` if the request is of another kind.
-    pub(crate) fn serve(
+impl Surveyed for Scaling {
+    fn answer_survey(
         self: Arc<Self>,
         request: &[u8],
     ) -> Option<BoxFuture<'static, Result<Bytes, String>>> {
@@ -74,7 +74,9 @@ impl Scaling {
             answer.map(Bytes::from).map_err(|error| error.to_string())
         }))
     }
+}
 
+impl Scaling {
     async fn answer(&self, question: Question) -> Answer {
         let running = self.router.local.partitions.iter();
         let logs = running

@@ -163,8 +163,7 @@ impl World {
         let request = json!({"partitions": {"count": shape.partitions}});
         self.request(&request, "")?;
         sleep(Duration::from_millis(self.random.random_range(0..1_500)));
-        self.primary.is_growing = true;
-        self.standby.iter_mut().for_each(|it| it.is_growing = true);
+
         self.change_roles(RoleChange::Switchover)?;
         eventually(|| {
             let state = state(&self.primary)?;
@@ -172,12 +171,7 @@ impl World {
             Ok(())
         })?;
         self.execute(&request, &[], Disturbance::None)?;
-        for site in [Some(&mut self.primary), self.standby.as_mut()]
-            .into_iter()
-            .flatten()
-        {
-            site.is_growing = false;
-        }
+
         self.set_partitions(shape.partitions);
         Ok(())
     }

@@ -11,26 +11,33 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use skep_cluster::partition::Partition;
-use skep_cluster::roll_call::Verdict;
+use futures::future::BoxFuture;
 use skep_data_dir::ownership::Ownership;
 use skep_log::GroupId;
 use skep_partition::thread::ReplicaThread;
 use skep_partition::{Event, Receiver};
 use skep_protocol::PartitionId;
 use tokio::sync::{Mutex, oneshot};
+use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tracing::{error, info, warn};
 
-use crate::replicas::roll_call::{self, RollCall};
-use crate::replicas::{Shared, start};
+use super::first_start::{self, RollCall};
+use super::parts::Parts;
+use crate::partition::Partition;
+use crate::roll_call::Verdict;
 
 /// Interval of the rounds while a replica waits to start or to be deleted.
 const ROUND_INTERVAL: Duration = Duration::from_millis(200);
 
+/// Starts a replica, with other voters than its log has if any are given, or marks it as failed.
+pub type Start = Box<dyn Fn(Arc<Partition>, Receiver, Option<Vec<u32>>) -> Starting + Send + Sync>;
+type Starting = BoxFuture<'static, Option<ReplicaThread>>;
+
 /// The replicas of a broker.
 pub struct Supervisor {
-    shared: Shared,
+    pub(super) parts: Parts,
+    start: Start,
     state: Mutex<State>,
 }
 
@@ -43,8 +50,8 @@ struct State {
 
 impl Supervisor {
     /// Takes over the partitions that the router was made with.
-    pub fn new(shared: &Shared, receivers: Vec<Receiver>) -> Arc<Supervisor> {
-        let partitions = shared.router.local.partitions.iter();
+    pub fn new(parts: Parts, receivers: Vec<Receiver>, start: Start) -> Arc<Supervisor> {
+        let partitions = parts.router.local.partitions.iter();
         let state = State {
             waiting: partitions.map(|one| one.id).zip(receivers).collect(),
             running: BTreeMap::new(),
@@ -52,41 +59,49 @@ impl Supervisor {
             is_stopped: false,
         };
         Arc::new(Supervisor {
-            shared: shared.clone(),
+            parts,
+            start,
             state: Mutex::new(state),
         })
     }
 
     fn ownership(&self) -> Option<&Arc<Ownership>> {
-        self.shared.router.nodes.ownership()
+        self.parts.router.nodes.ownership()
     }
 
     /// Starts the replicas that need no answer from another broker.
     pub async fn start(&self) {
-        let (shared, mut state) = (&self.shared, self.state.lock().await);
+        let (parts, mut state) = (&self.parts, self.state.lock().await);
         let Some(ownership) = self.ownership() else {
             return state.waiting.clear();
         };
-        let (view, max) = (&shared.router.view, shared.config.cluster.max_feature_level);
+        let (view, max) = (&parts.router.view, parts.config.cluster.max_feature_level);
         view.allow_feature_level(max, ownership.led().is_empty());
         self.place_replicas();
         let may_start = self.may_start();
-        for partition in shared.router.local.partitions.iter() {
+        for partition in parts.router.local.partitions.iter() {
             partition.is_waiting.store(true, Ordering::Release);
-            if may_start && !roll_call::is_needed(shared, partition.id) {
+            if may_start && !first_start::is_needed(parts, partition.id) {
                 self.start_waiting(&mut state, &partition, None).await;
             }
         }
     }
 
     fn may_start(&self) -> bool {
-        let membership = &self.shared.membership;
+        let membership = &self.parts.membership;
         membership.hold().is_none() && membership.knows_layout()
     }
 
     /// Follows the layout, until the broker stops. A round is never interrupted.
-    pub async fn run(self: Arc<Self>, stop: impl Future<Output = ()>) {
-        let (view, cluster) = (&self.shared.router.view, &self.shared.config.cluster);
+    pub fn spawn(
+        self: &Arc<Self>,
+        stop: impl Future<Output = ()> + Send + 'static,
+    ) -> JoinHandle<()> {
+        tokio::spawn(Arc::clone(self).run(stop))
+    }
+
+    async fn run(self: Arc<Self>, stop: impl Future<Output = ()>) {
+        let (view, cluster) = (&self.parts.router.view, &self.parts.config.cluster);
         let mut stop = std::pin::pin!(stop);
         while self.ownership().is_some() {
             let layout = cluster.layout();
@@ -108,9 +123,9 @@ impl Supervisor {
 
     /// Returns whether nothing is left to do.
     async fn round(&self) -> bool {
-        let (shared, mut state) = (&self.shared, self.state.lock().await);
-        let (local, layout) = (&shared.router.local, shared.config.cluster.layout());
-        let wanted = layout.partitions_of(shared.config.node_id);
+        let (parts, mut state) = (&self.parts, self.state.lock().await);
+        let (local, layout) = (&parts.router.local, parts.config.cluster.layout());
+        let wanted = layout.partitions_of(parts.config.node_id);
         for partition in local.partitions.iter() {
             if !wanted.contains(&partition.id.0) {
                 self.stop_replica(&mut state, &partition).await;
@@ -130,7 +145,7 @@ impl Supervisor {
 
     /// Tells the replicas their place in the layout.
     fn place_replicas(&self) {
-        let (config, partitions) = (&self.shared.config, &self.shared.router.local.partitions);
+        let (config, partitions) = (&self.parts.config, &self.parts.router.local.partitions);
         let layout = config.cluster.layout();
         for partition in partitions.iter() {
             let id = partition.id.0;
@@ -152,27 +167,27 @@ impl Supervisor {
     }
 
     async fn start_all_waiting(&self, state: &mut State) {
-        let (shared, Some(ownership)) = (&self.shared, self.ownership()) else {
+        let (parts, Some(ownership)) = (&self.parts, self.ownership()) else {
             return;
         };
         if state
             .waiting
             .keys()
-            .any(|id| roll_call::is_needed(shared, *id))
+            .any(|id| first_start::is_needed(parts, *id))
         {
-            state.roll_call.repeat(shared).await;
+            state.roll_call.repeat(parts).await;
         }
-        let all = shared.router.local.partitions.iter();
+        let all = parts.router.local.partitions.iter();
         for partition in Vec::from_iter(all.filter(|it| state.waiting.contains_key(&it.id))) {
             let id = partition.id;
-            match state.roll_call.judge(shared, ownership, id) {
+            match state.roll_call.judge(parts, ownership, id) {
                 Verdict::Begin => self.start_waiting(state, &partition, None).await,
                 Verdict::Gone(known) => {
                     state.waiting.remove(&id);
                     self.give_up(id, &known);
                 }
                 Verdict::Wait(reason) => {
-                    if shared.router.view.set_problem(id, Some(reason.clone())) {
+                    if parts.router.view.set_problem(id, Some(reason.clone())) {
                         info!(
                             partition = id.0,
                             reason, "the partition is waiting to start"
@@ -186,10 +201,10 @@ impl Supervisor {
     async fn start_waiting(
         &self,
         state: &mut State,
-        partition: &Partition,
+        partition: &Arc<Partition>,
         forced_voters: Option<Vec<u32>>,
     ) {
-        let (shared, id) = (&self.shared, partition.id);
+        let (parts, id) = (&self.parts, partition.id);
         let receiver = state
             .waiting
             .remove(&id)
@@ -197,10 +212,10 @@ impl Supervisor {
         let Some((receiver, ownership)) = receiver.zip(self.ownership()) else {
             return;
         };
-        shared.router.view.set_problem(id, None);
+        parts.router.view.set_problem(id, None);
         ownership.write();
         partition.is_waiting.store(false, Ordering::Release);
-        let thread = start(shared, ownership, partition, receiver, forced_voters).await;
+        let thread = (self.start)(Arc::clone(partition), receiver, forced_voters).await;
         state.running.extend(thread.map(|thread| (id, thread)));
         self.place_replicas();
     }
@@ -209,30 +224,30 @@ impl Supervisor {
     fn give_up(&self, id: PartitionId, known: &str) {
         let reason = format!(
             "{known}, and this broker, which has the only replica, has no data of it. Put the data directory back as it was (is the right volume mounted?), or restore a backup on all brokers. To accept the loss, create the file {} and start the broker again: the partition starts empty",
-            self.shared.data.begins_empty(id.0).display()
+            self.parts.data.begins_empty(id.0).display()
         );
         error!(
             partition = id.0,
             reason, "the partition cannot start; the others continue"
         );
-        let local = &self.shared.router.local;
+        let local = &self.parts.router.local;
         local.partitions.set_failed(id, reason);
         local.requests.forget(id);
     }
 
     /// Stops a replica with all that reads its log or its store. Its data stays.
     async fn stop_replica(&self, state: &mut State, partition: &Partition) {
-        let (shared, id) = (self.shared.clone(), partition.id);
-        let local = Arc::clone(&shared.router.local);
+        let (parts, id) = (self.parts.clone(), partition.id);
+        let local = Arc::clone(&parts.router.local);
         partition.inbox.push(Event::Stop);
         state.waiting.remove(&id);
         let thread = state.running.remove(&id);
         let stopped = tokio::task::spawn_blocking(move || {
             thread.into_iter().for_each(ReplicaThread::join);
-            let local = &shared.router.local;
+            let local = &parts.router.local;
             local.partitions.remove(id);
-            shared.transfers.unregister(id);
-            shared.exporters.stop_partition(id);
+            parts.transfers.unregister(id);
+            parts.exporters.stop_partition(id);
             local.journals.stop_partition(id);
             local.indexes.get().inspect(|all| all.stop_partition(id));
         });
@@ -248,24 +263,24 @@ impl Supervisor {
 
     /// Deletes the data of replicas that have left. Returns whether none remains.
     async fn delete_former(&self, wanted: &BTreeSet<u32>) -> bool {
-        let (shared, node) = (&self.shared, self.shared.config.node_id);
-        let layout = shared.config.cluster.layout();
-        let former = &shared.data.listed_partitions() - wanted;
+        let (parts, node) = (&self.parts, self.parts.config.node_id);
+        let layout = parts.config.cluster.layout();
+        let former = &parts.data.listed_partitions() - wanted;
         if former.is_empty() || layout.version == 0 || !layout.brokers.contains(&node) {
             return true;
         }
-        let record = shared.record.register.record();
+        let record = parts.router.nodes.record().and_then(|it| it.record());
         let is_recorded = record.is_some_and(|it| it.layout() == *layout);
         let mut is_done = true;
         for id in former.into_iter().map(PartitionId) {
-            let deleted = match is_recorded && shared.router.view.leader(id).is_some() {
+            let deleted = match is_recorded && parts.router.view.leader(id).is_some() {
                 true => self.delete(id).await.map(|()| true),
                 false => Ok(false),
             };
             is_done &= deleted.unwrap_or_else(|error| {
                 let reason =
                     format!("the former replica of partition {id} cannot be deleted: {error}");
-                if shared.router.view.set_problem(id, Some(reason.clone())) {
+                if parts.router.view.set_problem(id, Some(reason.clone())) {
                     warn!("{reason}");
                 }
                 false
@@ -277,30 +292,30 @@ impl Supervisor {
     /// The files in `partitions` go last, because they show that something is left.
     async fn delete(&self, id: PartitionId) -> std::io::Result<()> {
         let (done, was_reset) = oneshot::channel();
-        let log = self.shared.log.group(GroupId(id.0));
+        let log = self.parts.log.group(GroupId(id.0));
         log.reset(Box::new(move |result| drop(done.send(result))));
         let was_reset = was_reset.await.map_err(std::io::Error::other)?;
         was_reset.map_err(std::io::Error::other)?;
-        let shared = self.shared.clone();
+        let parts = self.parts.clone();
         let deleting = tokio::task::spawn_blocking(move || {
-            let indexes = shared.router.local.indexes.get();
+            let indexes = parts.router.local.indexes.get();
             indexes.map_or(Ok(()), |all| all.delete(id))?;
-            let ownership = shared.router.nodes.ownership();
+            let ownership = parts.router.nodes.ownership();
             ownership.inspect(|it| it.note_removed(id.0));
-            shared
+            parts
                 .data
                 .remove_partition(id.0)
                 .map_err(std::io::Error::other)
         });
         deleting.await??;
-        self.shared.router.view.set_problem(id, None);
+        self.parts.router.view.set_problem(id, None);
         info!(partition = id.0, "deleted the former replica");
         Ok(())
     }
 
     /// Restarts a replica, with these voters instead of those in its log.
-    pub async fn force_voters(&self, id: PartitionId, voters: Vec<u32>) {
-        let (local, mut state) = (&self.shared.router.local, self.state.lock().await);
+    pub(super) async fn force_voters(&self, id: PartitionId, voters: Vec<u32>) {
+        let (local, mut state) = (&self.parts.router.local, self.state.lock().await);
         let Some(partition) = local.partitions.get(id).filter(|_| !state.is_stopped) else {
             return;
         };
@@ -317,7 +332,7 @@ impl Supervisor {
         let mut state = self.state.lock().await;
         state.is_stopped = true;
         state.waiting.clear();
-        for partition in self.shared.router.local.partitions.iter() {
+        for partition in self.parts.router.local.partitions.iter() {
             partition.inbox.push(Event::Stop);
         }
         std::mem::take(&mut state.running).into_values().collect()

@@ -1,0 +1,85 @@
+//! Carries the messages of the partitions' consensus.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::{BoxFuture, FutureExt};
+use skep_protocol::{NodeId, PartitionId, node_message};
+use skep_raft::{FetchedContent, Offer, PeerError, RaftPeers};
+use skep_transport::{RequestError, SendError};
+
+use super::{CONSENSUS, Peers};
+use crate::catch_up::{fetch, serve};
+
+/// The connections to other nodes, as a partition's consensus uses them.
+pub struct Members(pub Arc<Peers>);
+
+impl RaftPeers for Members {
+    fn call(
+        &self,
+        group: u32,
+        target: u64,
+        request: Bytes,
+        time_limit: Duration,
+    ) -> BoxFuture<'static, Result<Bytes, PeerError>> {
+        let (Some(transport), Ok(node)) = (self.0.transport.get(), u32::try_from(target)) else {
+            return async { Err(PeerError::NotConnected) }.boxed();
+        };
+        let request = node_message::encode_raft(PartitionId(group), &request);
+        // Queued here and not when the future is first polled, so that calls keep their order.
+        let answer = transport.request(NodeId(node), CONSENSUS, request.into(), time_limit);
+        answer.map(|answer| answer.map_err(peer_error)).boxed()
+    }
+
+    fn offer(&self, group: u32) -> BoxFuture<'static, Result<Offer, String>> {
+        let Some(transfers) = self.0.transfers.get().cloned() else {
+            return async { Err("the node has just started".to_owned()) }.boxed();
+        };
+        async move {
+            let offered = serve::offer(&transfers, PartitionId(group)).await;
+            offered.map_err(|error| error.to_string())
+        }
+        .boxed()
+    }
+
+    fn fetch(
+        &self,
+        group: u32,
+        from: u64,
+        ticket: Bytes,
+    ) -> BoxFuture<'static, Result<Box<dyn FetchedContent>, String>> {
+        let (Some(transfers), Ok(node)) = (self.0.transfers.get().cloned(), u32::try_from(from))
+        else {
+            return async { Err("the node has just started".to_owned()) }.boxed();
+        };
+        let (nodes, node) = (Arc::clone(&self.0), NodeId(node));
+        async move {
+            let leader = nodes.content_of(node);
+            let fetched = fetch::fetch(&transfers, leader, PartitionId(group), node, &ticket).await;
+            let fetched = fetched.map_err(|error| error.to_string())?;
+            Ok(Box::new(fetched) as Box<dyn FetchedContent>)
+        }
+        .boxed()
+    }
+
+    fn has_commands(&self) -> bool {
+        skep_governor::has_commands()
+    }
+
+    fn turn(&self, _group: u32, bytes: usize) -> BoxFuture<'static, ()> {
+        self.0.turns.clone().wait(bytes).boxed()
+    }
+}
+
+fn peer_error(error: RequestError) -> PeerError {
+    match error {
+        RequestError::NotSent(SendError::NotConnected(_)) => PeerError::NotConnected,
+        RequestError::NotSent(SendError::Full(_)) => PeerError::Busy,
+        RequestError::NotSent(error @ SendError::TooLarge { .. }) => {
+            PeerError::Refused(error.to_string())
+        }
+        RequestError::Lost(_) | RequestError::Timeout(_) => PeerError::NoAnswer,
+        RequestError::Refused { reason, .. } => PeerError::Refused(reason),
+    }
+}
