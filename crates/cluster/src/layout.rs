@@ -11,7 +11,7 @@ use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use skep_config::{BrokerConfig, Layout};
 use skep_consumers::exporters::Exporters;
-use skep_protocol::NodeId;
+use skep_protocol::{NodeId, PartitionId};
 use skep_record::changes::expected_layout;
 use skep_transport::RequestError;
 use tokio::time::sleep;
@@ -82,6 +82,35 @@ fn publish(router: &Router, own: Announcement) {
     }
 }
 
+/// Routes to the partitions that a standby has added while it followed the archive.
+pub(crate) fn publish_growth(config: &BrokerConfig, router: &Router) {
+    let (layout, local) = (config.cluster.layout(), &router.local);
+    let is_grown = |own: &Announcement| own.layout.version < layout.version;
+    if local.standby.get().is_none() || !router.nodes.layouts.0.borrow().own.iter().any(is_grown) {
+        return;
+    }
+    for id in layout
+        .partitions_of(config.node_id)
+        .into_iter()
+        .map(PartitionId)
+    {
+        if local.partitions.get(id).is_none() {
+            // The replicas of a standby do not run.
+            drop(local.add_partition(id));
+            local
+                .partitions
+                .get(id)
+                .inspect(|it| local.partitions.set_joining(it, false));
+        }
+    }
+    let grown = Announcement {
+        source: Source::Stored,
+        epoch: 0,
+        layout: (*layout).clone(),
+    };
+    publish(router, grown);
+}
+
 /// The layout that this broker should have.
 fn latest(router: &Router) -> Option<Announcement> {
     recorded(router).or_else(|| {
@@ -89,6 +118,13 @@ fn latest(router: &Router) -> Option<Announcement> {
         let own = state.own.as_ref()?;
         let better = state.best_heard().filter(|it| it.rank() > own.rank());
         let better = better.filter(|it| it.source > Source::Configuration);
+        // Each broker of a standby grows when its own data reaches that point.
+        let is_growth = |heard: &Layout| {
+            let grown = own.layout.clone().with_partitions(heard.partition_count());
+            router.local.standby.get().is_some()
+                && (grown.version, &grown.placement) == (heard.version, &heard.placement)
+        };
+        let better = better.filter(|it| !is_growth(&it.layout));
         Some(better.map_or_else(
             || own.clone(),
             |heard| Announcement {
@@ -106,6 +142,7 @@ pub(crate) async fn next(config: &Arc<BrokerConfig>, router: &Router) -> Layout 
     let mut contacts = router.nodes.layouts.0.subscribe();
     loop {
         let record_changed = register.map(|it| it.changed());
+        publish_growth(config, router);
         let Some(own) = latest(router) else {
             return std::future::pending().await;
         };

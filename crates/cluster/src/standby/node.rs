@@ -96,6 +96,7 @@ impl Standby {
     async fn watch(&self) -> Timeline {
         let (mut news, mut logged) = (self.follower.subscribe(), None);
         loop {
+            layout::publish_growth(&self.config, &self.router);
             self.reads.publish(&self.router.view);
             let problem = self.reads.exposure().or_else(|| self.beside_primary());
             if let Some(problem) = problem.as_ref().filter(|_| problem != logged) {
