@@ -112,7 +112,8 @@ impl Membership {
             places(&self.config).begin_empty(Reset {
                 marker: self.marker.clone().map(without_partitions),
                 owner: Some(Ownership::of_empty_replica(&self.config)),
-                ..Reset::default()
+                store_owner: places(&self.config).store_owner(),
+                has_diverged: false,
             })?;
         }
         Ok(has_data || was_member && ownership.is_some())

@@ -66,7 +66,8 @@ impl Throttle {
         if period > (self.step * 8).max(2 * LONG_STEP) {
             self.rate = None;
         }
-        if period > OUTAGE {
+        // A replica that has restarted counts from zero.
+        if period > OUTAGE || admitted < admitted_before {
             *self = Throttle::default();
         } else if period >= PERIOD && (lag.progress != before.progress || lag.backlog == 0) {
             let actual = (admitted - admitted_before) as f64 / period.as_secs_f64();
@@ -184,6 +185,19 @@ mod tests {
             throttle.observe(lag, admitted, start + PERIOD * 5 * step);
             assert!(step != 14 || throttle.rate() == Some(RATE_MIN));
         }
+        assert_eq!(throttle.rate(), None);
+    }
+
+    #[test]
+    fn restarted_replica_begins_without_a_limit() {
+        let (start, mut throttle) = (Instant::now(), Throttle::default());
+        let lag = Lag {
+            progress: 0,
+            backlog: 0,
+            is_late: false,
+        };
+        throttle.observe(lag, 100, start);
+        throttle.observe(lag, 0, start + PERIOD);
         assert_eq!(throttle.rate(), None);
     }
 

@@ -36,10 +36,12 @@ pub fn place_of(archive: &Path) -> Place {
 /// Completes all jobs and takes another backup.
 pub fn goes_on(place: &Place, broker: Running, paid: u32, unpaid: u32) {
     // The index of an earlier release gets the phases of its jobs from the state.
-    let waiting = await_job_types(place, |types| {
-        types.len() == 2 && types[0]["waiting"] == unpaid && types[1]["waiting"] == paid
+    await_job_types(place, |types| {
+        let waiting = types.iter().filter(|it| it["waiting"] != 0);
+        let waiting = waiting.map(|it| (it["jobType"].as_str(), it["waiting"].as_u64()));
+        waiting.eq([("payment", unpaid), ("shipping", paid)]
+            .map(|(name, jobs)| (Some(name), Some(jobs.into()))))
     });
-    assert_eq!(waiting[0]["jobType"], "payment");
     let work = |job_type: &str| place.skep(&["work", job_type, "--idle", "1s"]);
     let shipped = work("shipping");
     assert!(
