@@ -35,7 +35,7 @@ pub(super) async fn run(router: &Router, is_broker: bool) {
             .iter()
             .any(|it| matches!(it, Err(Some(RequestError::Refused { .. }))));
         if is_refused
-            || started.elapsed() >= ALONE_MAX && router.view.topology().replication_factor() == 1
+            || clock.is_pending() && started.elapsed() >= ALONE_MAX && is_sole_voter(router)
         {
             clock.set_pending(false);
         }
@@ -45,6 +45,17 @@ pub(super) async fn run(router: &Router, is_broker: bool) {
         )
         .await;
     }
+}
+
+/// Whether a partition here needs no other broker.
+fn is_sole_voter(router: &Router) -> bool {
+    let mut replicas = router.local.partitions.iter();
+    router.view.topology().replication_factor() == 1
+        || replicas.any(|one| {
+            one.raft
+                .get()
+                .is_some_and(|raft| raft.members().voters.len() == 1)
+        })
 }
 
 /// The error is `None` for an answer that cannot be read.
