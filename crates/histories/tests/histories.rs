@@ -170,7 +170,7 @@ fn planted_bugs_of_standbys_are_found() {
 #[test]
 fn clusters_grow_shrink_and_are_repaired() {
     let seed = std::env::var("SKEP_HISTORY_SEED");
-    let size = seed.map_or("--seed=0 --seeds=8".to_owned(), |seed| {
+    let size = seed.map_or("--seed=0 --seeds=9".to_owned(), |seed| {
         format!("--seed={seed} --seeds=160")
     });
     for scenario in ["scaling", "repair"] {
@@ -182,7 +182,7 @@ fn clusters_grow_shrink_and_are_repaired() {
 fn planted_bugs_of_changes_are_found() {
     assert_finds(
         "scaling",
-        &[("early-vote", "serves"), ("stale-routing", "routing")],
+        &[("early-vote", "serves"), ("stale-routing", "liveness")],
     );
 }
 

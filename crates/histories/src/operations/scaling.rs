@@ -53,12 +53,14 @@ pub enum Disturbance {
     Backup,
     /// A new broker dies at once, and the others must serve without it.
     DeadNewcomer,
+    /// The new brokers cannot store replicas at first, and the others must serve without them.
+    BrokenDisks,
     /// The standby takes over, if there is one.
     Switchover,
 }
 
 impl Disturbance {
-    pub const ALL: [Disturbance; 8] = [
+    pub const ALL: [Disturbance; 9] = [
         Disturbance::None,
         Disturbance::KillOne,
         Disturbance::KillAll,
@@ -67,6 +69,7 @@ impl Disturbance {
         Disturbance::Backup,
         Disturbance::DeadNewcomer,
         Disturbance::Switchover,
+        Disturbance::BrokenDisks,
     ];
 }
 
@@ -306,7 +309,10 @@ impl World {
     /// Runs a change to its end, while clients work and the store is restored.
     fn execute(&mut self, request: &Value, new: &[usize], disturbance: Disturbance) -> Check {
         self.primary.start(new.iter().copied())?;
-        let plan = self.request(request, "")?;
+        let plan = match disturbance {
+            Disturbance::BrokenDisks => self.begin_with_broken_disks(request, new)?,
+            _ => self.request(request, "")?,
+        };
         let steps = plan["plannedChanges"].as_array().map_or(0, Vec::len);
         let mut due = Some(self.random.random_range(0..steps.max(1)));
         let is_calm = matches!(disturbance, Disturbance::None | Disturbance::Backup)
@@ -354,6 +360,35 @@ impl World {
         }
     }
 
+    /// Starts a change whose learners cannot catch up, and repairs their disks after a while.
+    fn begin_with_broken_disks(&mut self, request: &Value, new: &[usize]) -> Check<Value> {
+        self.request(request, "?dryRun=true")?;
+        let folders = new
+            .iter()
+            .map(|at| self.primary.volume(*at).join("partitions"));
+        let broken = Vec::from_iter(folders.filter(|folder| {
+            let _ = std::fs::remove_dir(folder);
+            std::fs::write(folder, "").is_ok()
+        }));
+        let plan = self.request(request, "")?;
+        let (start, mut served) = (Instant::now(), Instant::now());
+        while start.elapsed() < 2 * PAUSE_MAX {
+            if self.offer_work(&state(&self.primary).unwrap_or_default())? {
+                served = Instant::now();
+            }
+            ensure!(
+                self.incident.has_injection || served.elapsed() < PAUSE_MAX,
+                "serves",
+                "clients are refused because of a replica that has no data"
+            );
+            sleep(Duration::from_millis(300));
+        }
+        self.primary.kill(new.iter().copied());
+        broken.iter().try_for_each(std::fs::remove_file)?;
+        self.primary.start(new.iter().copied())?;
+        Ok(plan)
+    }
+
     /// Requests what a cancelled change has left undone.
     fn repeat(&mut self, request: &Value, state: &Value, new: &[usize]) -> Check {
         let (mut request, members) = (request.clone(), members(state));
@@ -394,7 +429,7 @@ impl World {
         );
         println!("    {disturbance:?} before {}", pending["pending"][0]);
         let victims = match disturbance {
-            Disturbance::None | Disturbance::Switchover => return Ok(()),
+            Disturbance::None | Disturbance::Switchover | Disturbance::BrokenDisks => return Ok(()),
             Disturbance::Backup => return self.back_up_meanwhile(),
             Disturbance::Cancel => {
                 let path = format!("{CLUSTER}/changes/{}", pending["id"]);
