@@ -472,6 +472,7 @@ fn raft_options(
         },
         caution: elections.timeout * 8,
         is_copy: shared.data.is_copy(),
+        absent_for: shared.router.local.partitions.absent_for(id),
         first_term: now_ms(),
         backlog_bytes_max: (shared.config.memory.replay()
             / budget_shares(&shared.config, &shared.router)) as u64,

@@ -1,7 +1,9 @@
 //! The partitions of this node, as other modules see them.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
+use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
@@ -12,6 +14,7 @@ use skep_raft::RaftHandle;
 use skep_store::PartitionStore;
 use skep_system::shutdown::unless;
 use tokio::sync::{Notify, oneshot, watch};
+use tokio::time::Instant;
 use tracing::error;
 
 use crate::backups::parts::BackupParts;
@@ -129,6 +132,9 @@ pub struct Partitions {
     pub(crate) view: Arc<ClusterView>,
     /// Ordered by partition id.
     all: watch::Sender<Arc<[Arc<Partition>]>>,
+    created: Instant,
+    /// When replicas were last removed.
+    removed: Mutex<BTreeMap<PartitionId, Instant>>,
 }
 
 impl Partitions {
@@ -136,7 +142,18 @@ impl Partitions {
     pub fn new(view: Arc<ClusterView>, all: Vec<Partition>) -> Partitions {
         assert!(all.is_sorted_by_key(|partition| partition.id));
         let all = watch::Sender::new(all.into_iter().map(Arc::new).collect());
-        Partitions { view, all }
+        Partitions {
+            view,
+            all,
+            created: Instant::now(),
+            removed: Mutex::default(),
+        }
+    }
+
+    /// For how long no replica of a partition has run here, given that none runs now.
+    pub fn absent_for(&self, id: PartitionId) -> Duration {
+        let removed = self.removed.lock().unwrap_or_else(PoisonError::into_inner);
+        removed.get(&id).unwrap_or(&self.created).elapsed()
     }
 
     /// The partition with this id.
@@ -181,6 +198,8 @@ impl Partitions {
             .send_modify(|all| *all = all.iter().filter(|one| one.id != id).cloned().collect());
         self.view.set_problem(id, None);
         self.view.remove_replica(id);
+        let mut removed = self.removed.lock().unwrap_or_else(PoisonError::into_inner);
+        removed.insert(id, Instant::now());
     }
 
     /// The topology lists a replica only when it has joined, so that no search reaches a learner.

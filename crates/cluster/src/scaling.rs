@@ -188,7 +188,7 @@ impl Scaling {
             true => changes::plan_forced(&record, &request.goal, &facts),
             false => changes::plan(&record, &request.goal, &facts).map(|plan| (plan, false)),
         };
-        let (plan, is_lossy) = planned.map_err(|error| match error {
+        let (mut plan, is_lossy) = planned.map_err(|error| match error {
             PlanError::Invalid(text) => RequestError::Invalid(unchanged(&text)),
             PlanError::Conflict(text) => refused(&text),
         })?;
@@ -204,7 +204,26 @@ impl Scaling {
                 "A standalone gateway runs an earlier release, which would miss the added partitions. Upgrade all gateways first",
             ));
         }
+        plan.warnings.extend(self.contact_warning(&plan));
         Ok((plan, is_lossy))
+    }
+
+    /// Judges by this broker's contact points, which the others usually share.
+    fn contact_warning(&self, plan: &Plan) -> Option<String> {
+        let (remaining, mut contacted) = (&plan.expected.brokers, self.router.nodes.contacted());
+        if self
+            .config
+            .cluster
+            .internal
+            .iter()
+            .all(|it| it.contacts.is_empty())
+        {
+            contacted.insert(self.router.own);
+        }
+        let is_isolating = remaining.len() > 1
+            && !plan.current.brokers.is_subset(remaining)
+            && !contacted.iter().any(|it| remaining.contains(&it.0));
+        is_isolating.then(|| "No remaining broker was found at the initialContactPoints. Name the remaining brokers there, and restart them one at a time: otherwise they do not find each other after a joint restart or an in-place restore.".to_owned())
     }
 
     async fn start(&self, plan: &Plan, is_forced: bool) -> Reply<()> {

@@ -318,7 +318,8 @@ fn difference(found: &Found, wanted: &Owner, is_alone: impl Fn(&u32) -> bool) ->
             ));
         }
     }
-    if let Some(count) = found.restored
+    // An empty replica has an owner, and the marker of a cluster that may have grown since.
+    if let Some(count) = found.restored.filter(|_| found.owner.is_none())
         && count != wanted.partitions_count
     {
         return Some(format!(

@@ -6,6 +6,7 @@ use crate::operations::Operation::{self, *};
 use crate::operations::Step;
 use crate::operations::copies::Origin;
 use crate::operations::damage::Object;
+use crate::operations::scaling::{Change, Disturbance};
 use crate::operations::volumes::Volume::*;
 use crate::platform::bucket::{Fault, Injection, Requests};
 use crate::scenarios::FIRST;
@@ -85,6 +86,18 @@ const PLAIN: &[&[Operation]] = &[
         Replace([Empty, Untouched, Untouched]),
         Replace([Untouched, Intact, Intact]),
         Replace([Untouched, Late, Late]),
+    ],
+    // A new disk joins a cluster that has grown since its restore.
+    &[
+        RestoreInPlace(backup(1)),
+        Scale(
+            Change::Resize {
+                brokers: 3,
+                added_partitions: 2,
+            },
+            Disturbance::None,
+        ),
+        Replace([Intact, RestoredAgain, Intact]),
     ],
 ];
 

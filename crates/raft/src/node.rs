@@ -56,6 +56,8 @@ pub struct RaftOptions {
     /// Replaces the voters without a quorum, and makes this member stand for election. It must be
     /// one of them, and have the best log of them: what it lacks is lost.
     pub forced_voters: Option<Vec<u64>>,
+    /// For how long this node has certainly had no member of the group, and so has not voted.
+    pub absent_for: Duration,
     /// Index and term of the last entry in the replica's store; later entries are delivered. `None`
     /// for an empty store. If there is no log, term 0 marks content that comes from a restore.
     pub applied: Option<(Index, u64)>,
@@ -90,6 +92,7 @@ impl RaftOptions {
             node_id,
             members,
             forced_voters: None,
+            absent_for: Duration::ZERO,
             applied: None,
             has_history: false,
             kept_bytes_max: KEPT_BYTES_MAX,
@@ -174,7 +177,8 @@ impl RaftOptions {
     }
 
     fn voting_rights(&self, store: &LogStore) -> Arc<VotingRights> {
-        VotingRights::new(store.clone(), self.election_timeout * 3, self.has_history)
+        let elections_last = (self.election_timeout * 3).saturating_sub(self.absent_for);
+        VotingRights::new(store.clone(), elections_last, self.has_history)
     }
 
     fn network(

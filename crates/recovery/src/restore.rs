@@ -383,7 +383,8 @@ impl Filling<'_> {
             if let Some(moment) = &self.moment {
                 let partition = manifest.identity.partition;
                 let source = source(partition, moment.partition_count());
-                let feeds_index = config.index.is_some() && manifest.index.is_some();
+                let has_index = manifest.index.is_some() || self.is_all_archived(partition);
+                let feeds_index = config.index.is_some() && has_index;
                 // The state and the index read it one after the other.
                 let bytes = moment.journal_bytes(source) * (1 + u64::from(feeds_index));
                 self.progress.begin_journal(partition, bytes);
@@ -409,9 +410,10 @@ impl Filling<'_> {
         };
         // When all states are there, so that they have the disk's space for themselves.
         let restored = join_all(partitions.iter().map(|manifest| async move {
-            let Some(stored) = &manifest.index else {
+            let stored = manifest.index.as_ref();
+            if stored.is_none() && !self.is_all_archived(manifest.identity.partition) {
                 return Ok(None);
-            };
+            }
             let _permit = journals.acquire().await;
             let given = GivenIndex {
                 manifest,
@@ -460,6 +462,14 @@ impl Filling<'_> {
             grown::check_store(&staging, partition, counted)
         })
         .await
+    }
+
+    /// Whether a partition was added after the backup, so that the journal has all its records.
+    pub fn is_all_archived(&self, partition: PartitionId) -> bool {
+        self.moment.as_ref().is_some_and(|moment| {
+            (moment.base.cluster.partition_count + 1..=self.counted).contains(&partition.0)
+                && moment.journal_bytes(partition) > 0
+        })
     }
 
     /// What follows the backup; `None` if the backup itself is restored.

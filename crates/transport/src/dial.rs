@@ -40,11 +40,20 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_
     let mut is_awaited = false;
     // The node behind the address, once it is known.
     let mut node: Option<NodeId> = None;
+    let is_configured = is_contact;
+    let found = |node: NodeId| {
+        let mut contacted = shared
+            .contacted
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        contacted.extend(is_configured.then_some(node));
+    };
     loop {
         // Do not dial a node that has connected to this one: a new connection would replace the one
         // in use.
         if let Some(node) = node.or_else(|| shared.peers.at(&address)) {
             attempt = None;
+            found(node);
             shared.peers.disconnected(node).await;
         }
         match shared.peers.presence() {
@@ -73,9 +82,10 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_
             Ok((stream, connection)) => {
                 (pause, complaint) = (REDIAL_MIN, None);
                 node = Some(connection.peer.node);
+                found(connection.peer.node);
                 converse(&shared, stream, Arc::new(connection), attempt.take()).await;
             }
-            Err(Refusal::Mismatch(Mismatch::Itself, _)) => return,
+            Err(Refusal::Mismatch(Mismatch::Itself, _)) => return found(shared.own.node),
             Err(Refusal::Connected(peer)) => {
                 (pause, complaint) = (REDIAL_MIN, None);
                 node = Some(peer.node);

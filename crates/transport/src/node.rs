@@ -87,6 +87,8 @@ pub(crate) struct Shared {
     pub shape: Mutex<Shape>,
     /// The contact points whose first dial has not ended.
     pub untried_contacts: AtomicUsize,
+    /// The nodes that were found at contact points.
+    pub contacted: Mutex<BTreeSet<NodeId>>,
     pub security: Option<Security>,
     pub peers: Peers,
     pub addresses: Addresses,
@@ -142,6 +144,7 @@ impl Transport {
             peers: Peers::new(own.node, Arc::clone(&handler)),
             shape: Mutex::new(own.shape),
             untried_contacts: AtomicUsize::new(0),
+            contacted: Mutex::default(),
             own,
             security,
             addresses: Addresses::default(),
@@ -198,6 +201,15 @@ impl Transport {
     /// Whether each contact point has been connected, or has failed once.
     pub fn has_tried_contacts(&self) -> bool {
         self.shared.untried_contacts.load(Ordering::Relaxed) == 0
+    }
+
+    /// The nodes that were found at contact points, which may include this one.
+    pub fn contacted(&self) -> BTreeSet<NodeId> {
+        self.shared
+            .contacted
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 
     /// Whether this broker has met its twin, and joins nobody.
@@ -408,6 +420,7 @@ mod tests {
             peers: Peers::new(own.node, handler.clone()),
             shape: Mutex::new(own.shape),
             untried_contacts: AtomicUsize::new(0),
+            contacted: Mutex::default(),
             own,
             security: None,
             addresses: Addresses::default(),

@@ -1,5 +1,6 @@
 //! Carries the messages about the layout and its changes.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -22,6 +23,14 @@ pub(crate) trait Surveyed: Send + Sync {
 impl Peers {
     pub(crate) fn set_shape(&self, shape: Shape) {
         self.transport.get().inspect(|it| it.set_shape(shape));
+    }
+
+    /// The nodes that were found at contact points.
+    pub(crate) fn contacted(&self) -> BTreeSet<NodeId> {
+        self.transport
+            .get()
+            .map(Transport::contacted)
+            .unwrap_or_default()
     }
 
     /// Whether each contact point has been dialled once.

@@ -384,7 +384,11 @@ impl World {
             sleep(Duration::from_millis(300));
         }
         self.primary.kill(new.iter().copied());
-        broken.iter().try_for_each(std::fs::remove_file)?;
+        // A broker that has changed its role has set the file aside.
+        broken
+            .iter()
+            .filter(|it| it.is_file())
+            .try_for_each(std::fs::remove_file)?;
         self.primary.start(new.iter().copied())?;
         Ok(plan)
     }

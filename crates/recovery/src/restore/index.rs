@@ -24,8 +24,8 @@ use crate::restore::journal::{Bundles, Journal};
 pub struct GivenIndex<'a> {
     /// The manifest of its partition.
     pub manifest: &'a PartitionManifest,
-    /// Its part of the backup.
-    pub stored: &'a StoredIndex,
+    /// Its part of the backup; `None` if the partition was added later, and its journal has it all.
+    pub stored: Option<&'a StoredIndex>,
     /// Patterns of the names of variables whose values it must not have.
     pub hidden_variables: &'a [String],
     /// What follows the backup.
@@ -44,7 +44,10 @@ impl GivenIndex<'_> {
         let partition = self.manifest.identity.partition;
         let backup = self.manifest.identity.backup_id;
         let directory = given_index(staging, partition.0);
-        let restored = restore_index(store, partition, self.stored, &directory, options).await;
+        let restored = match self.stored {
+            Some(stored) => restore_index(store, partition, stored, &directory, options).await,
+            None => std::fs::create_dir_all(&directory).map_err(|error| failed(partition, &error)),
+        };
         let completed = match restored {
             Ok(()) => self.complete(directory.clone()).await,
             Err(error) => Err(error),
@@ -86,9 +89,9 @@ impl GivenIndex<'_> {
             return completed.map_err(|error| failed(partition, &error));
         };
         let hidden_variables = self.hidden_variables.to_vec();
-        let runtime = Handle::current();
+        let (runtime, is_new) = (Handle::current(), self.stored.is_none());
         let feeding = tokio::task::spawn_blocking(move || {
-            let feed = |bundles| feed(&directory, hidden_variables, partition, bundles);
+            let feed = |bundles| feed(&directory, is_new, hidden_variables, partition, bundles);
             let ((), reached) = journal.read(&runtime, feed)?;
             let progress = Progress {
                 next,
@@ -110,15 +113,17 @@ fn failed(partition: skep_backup::PartitionId, error: &dyn std::fmt::Display) ->
     }
 }
 
-/// Adds the records of these batches to an index that was pinned.
+/// Adds the records of these batches to an index that was pinned, or to a new one.
 fn feed(
     directory: &Path,
+    is_new: bool,
     hidden_variables: Vec<String>,
     partition: skep_backup::PartitionId,
     bundles: Bundles,
 ) -> Result<(), String> {
     let text = |error: &dyn std::fmt::Display| error.to_string();
-    let mark = pinned_mark(directory).map_err(|error| text(&error))?;
+    let mark = (!is_new).then(|| pinned_mark(directory)).transpose();
+    let mark = mark.map_err(|error| text(&error))?;
     // The broker removes what is too old.
     let retention = Retention {
         age: Duration::MAX,
@@ -132,7 +137,7 @@ fn feed(
     };
     let (mut writer, _index) =
         skep_index::open(directory, settings).map_err(|error| text(&error))?;
-    writer.open(Some(mark)).map_err(|error| text(&error))?;
+    writer.open(mark).map_err(|error| text(&error))?;
     for bundle in bundles {
         let _work = work(Kind::Index);
         for entry in bundle {
@@ -182,7 +187,7 @@ mod tests {
             let store: BlobRef = Arc::new(FaultyBlobStore::new(memory.clone(), plan));
             let given = GivenIndex {
                 manifest: &manifests[0],
-                stored: &stored,
+                stored: Some(&stored),
                 hidden_variables: &[],
                 journal: None,
             };

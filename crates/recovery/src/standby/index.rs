@@ -165,6 +165,16 @@ impl IndexFolders {
         self.open_at(partition, folder, Some(pinned_mark(&path)?), position)
     }
 
+    /// Begins the index of a partition that has no record yet.
+    pub fn begin_empty(&self, partition: u32) -> Result<FollowedIndex, IndexFault> {
+        self.open_at(
+            partition,
+            self.create(partition)?,
+            None,
+            Bookkeeping::default().position,
+        )
+    }
+
     /// Begins an index in a new folder with what exists in a state.
     pub fn begin(&self, partition: u32, state: &dyn Read) -> Result<FollowedIndex, IndexFault> {
         let position = Bookkeeping::read(state)?.position();

@@ -172,10 +172,16 @@ impl StandbyData {
                 .partitions
                 .get(&id.0)
                 .and_then(|one| one.mark);
-            let Some(mut index) = folders
-                .restore(&self.store, manifest, old, &filling.options)
-                .await?
-            else {
+            let index = match filling.is_all_archived(id) {
+                // After a failure, `build` begins it from the state.
+                true => folders.begin_empty(id.0).ok(),
+                false => {
+                    folders
+                        .restore(&self.store, manifest, old, &filling.options)
+                        .await?
+                }
+            };
+            let Some(mut index) = index else {
                 continue;
             };
             if let Some(journal) = filling.journal(id) {

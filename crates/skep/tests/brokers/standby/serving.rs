@@ -80,6 +80,36 @@ fn gateway_reads_from_any_replica_and_outlives_a_promotion() {
 }
 
 #[test]
+fn ended_instances_of_partitions_that_were_added_after_the_backup_are_found() {
+    let old = primary(1, 2);
+    let (mut new, mut restored) = (standby_of(&old, 1, 2), standby_of(&old, 1, 4));
+    let (old_brokers, place) = (old.start(), &old.places[0]);
+    deploy(place);
+    place.insist(&["backup", "take", "--wait"]);
+    place.skep(&["cluster", "scale", "--partitions", "4", "--yes"]);
+    assert!(create(place, 12).keys.iter().any(|key| key >> 51 == 4));
+    for job_type in ["payment", "shipping"] {
+        place.skep(&["work", job_type, "--idle", "1s"]);
+    }
+    // A stop completes the archive.
+    old_brokers
+        .into_iter()
+        .for_each(|it| assert_eq!(it.stop(), Some(0)));
+    let all = (200, "\"totalItems\":12");
+
+    let rest = new.places[0].serve_rest();
+    let standby = start_standby(&new);
+    await_response(rest, "POST", SEARCH, all);
+    drop(standby);
+
+    restored.set("ZEEBE_BROKER_STANDBY_ENABLED", "false");
+    let rest = restored.places[0].serve_rest();
+    restored.places[0].skep(&["restore", "--to", "now"]);
+    let _restored = restored.start();
+    await_response(rest, "POST", SEARCH, all);
+}
+
+#[test]
 fn standby_with_wrong_settings_ends_and_changes_nothing() {
     const KEY: &str = "ZEEBE_BROKER_DATA_BACKUP_ENCRYPTION_KEY";
     let (key, wrong_key) = ("a".repeat(64), "b".repeat(64));
