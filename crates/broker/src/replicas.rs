@@ -472,6 +472,7 @@ fn raft_options(
         },
         caution: elections.timeout * 8,
         is_copy: shared.data.is_copy(),
+        may_force_empty: id.0 > shared.config.partitions_count(),
         absent_for: shared.router.local.partitions.absent_for(id),
         first_term: now_ms(),
         backlog_bytes_max: (shared.config.memory.replay()

@@ -220,10 +220,16 @@ impl Scaling {
         {
             contacted.insert(self.router.own);
         }
-        let is_isolating = remaining.len() > 1
-            && !plan.current.brokers.is_subset(remaining)
-            && !contacted.iter().any(|it| remaining.contains(&it.0));
-        is_isolating.then(|| "No remaining broker was found at the initialContactPoints. Name the remaining brokers there, and restart them one at a time: otherwise they do not find each other after a joint restart or an in-place restore.".to_owned())
+        contacted.retain(|it| remaining.contains(&it.0));
+        let found = match Vec::from_iter(contacted)[..] {
+            _ if *remaining == plan.current.brokers => return None,
+            [] if remaining.len() > 1 => "No remaining broker".to_owned(),
+            [only] if remaining.len() > 2 => format!("Only broker {}", only.0),
+            _ => return None,
+        };
+        Some(format!(
+            "{found} was found at the initialContactPoints. Name all brokers there, and restart them one at a time: otherwise they may not find each other after a joint restart or an in-place restore."
+        ))
     }
 
     async fn start(&self, plan: &Plan, is_forced: bool) -> Reply<()> {

@@ -39,7 +39,7 @@ pub enum OwnerError {
     Unreadable(#[from] RestoreError),
     /// It belongs to another broker, or to a cluster of another shape.
     #[error(
-        "the data directory {} {difference}. The broker does not use it. Give each broker its own volume and nodeId, and restore the former numbers in the configuration; to change them, restore a backup with the new ones", directory.display()
+        "the data directory {} {difference}. The broker does not use it. Give each broker its own volume and nodeId, and restore the former numbers in the configuration", directory.display()
     )]
     Differs {
         /// The data directory.

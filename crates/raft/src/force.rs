@@ -27,7 +27,9 @@ pub(crate) async fn force_voters(
     let applied = options.applied_id();
     let has_gap = store.first_index()? > applied.map_or(0, |id| id.index + 1);
     let logged = store.last()?;
-    let last = logged.max(applied).filter(|last| last.index > 0);
+    let last = logged
+        .max(applied)
+        .filter(|last| last.index > 0 || options.may_force_empty);
     let Some(last) = last.filter(|_| logged.is_some() && !has_gap) else {
         return Err(io::Error::other(NOTHING_TO_KEEP));
     };

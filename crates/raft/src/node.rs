@@ -56,6 +56,8 @@ pub struct RaftOptions {
     /// Replaces the voters without a quorum, and makes this member stand for election. It must be
     /// one of them, and have the best log of them: what it lacks is lost.
     pub forced_voters: Option<Vec<u64>>,
+    /// Whether a log without entries may be forced, because the group has had nothing to lose.
+    pub may_force_empty: bool,
     /// For how long this node has certainly had no member of the group, and so has not voted.
     pub absent_for: Duration,
     /// Index and term of the last entry in the replica's store; later entries are delivered. `None`
@@ -92,6 +94,7 @@ impl RaftOptions {
             node_id,
             members,
             forced_voters: None,
+            may_force_empty: false,
             absent_for: Duration::ZERO,
             applied: None,
             has_history: false,

@@ -28,6 +28,14 @@ pub struct PartitionStore {
 }
 
 impl PartitionStore {
+    /// Whether the store in a directory is open, in any process.
+    pub fn is_open(directory: &Path) -> bool {
+        matches!(
+            marker::take(&Layout::new(directory)),
+            Err(StoreError::InUse { .. })
+        )
+    }
+
     /// Opens the store in a directory of its own, or creates it.
     pub fn open(directory: &Path, options: &StoreOptions) -> Result<PartitionStore, StoreError> {
         let layout = Layout::new(directory);

@@ -353,7 +353,9 @@ fn a_store_is_opened_once_at_a_time() {
         .err()
         .unwrap();
     assert!(matches!(second, StoreError::InUse { .. }), "{second}");
+    assert!(PartitionStore::is_open(directory.path()));
     drop(store);
+    assert!(!PartitionStore::is_open(directory.path()));
     drop(open(directory.path()));
 }
 

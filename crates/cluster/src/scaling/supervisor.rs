@@ -17,9 +17,10 @@ use skep_log::GroupId;
 use skep_partition::thread::ReplicaThread;
 use skep_partition::{Event, Receiver};
 use skep_protocol::PartitionId;
+use skep_store::PartitionStore;
 use tokio::sync::{Mutex, oneshot};
 use tokio::task::JoinHandle;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tracing::{error, info, warn};
 
 use super::first_start::{self, RollCall};
@@ -29,6 +30,8 @@ use crate::roll_call::Verdict;
 
 /// Interval of the rounds while a replica waits to start or to be deleted.
 const ROUND_INTERVAL: Duration = Duration::from_millis(200);
+/// How long a restart waits for background work on the former store.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Starts a replica, with other voters than its log has if any are given, or marks it as failed.
 pub type Start = Box<dyn Fn(Arc<Partition>, Receiver, Option<Vec<u32>>) -> Starting + Send + Sync>;
@@ -273,7 +276,8 @@ impl Supervisor {
         let is_recorded = record.is_some_and(|it| it.layout() == *layout);
         let mut is_done = true;
         for id in former.into_iter().map(PartitionId) {
-            let deleted = match is_recorded && parts.router.view.leader(id).is_some() {
+            let is_led = parts.router.view.leader(id).is_some();
+            let deleted = match is_recorded && is_led && !self.is_open(id) {
                 true => self.delete(id).await.map(|()| true),
                 false => Ok(false),
             };
@@ -313,6 +317,11 @@ impl Supervisor {
         Ok(())
     }
 
+    /// Whether a flush, a scan or a backup still uses the store of a stopped replica.
+    fn is_open(&self, id: PartitionId) -> bool {
+        PartitionStore::is_open(&self.parts.data.partition(id.0))
+    }
+
     /// Restarts a replica, with these voters instead of those in its log.
     pub(super) async fn force_voters(&self, id: PartitionId, voters: Vec<u32>) {
         let (local, mut state) = (&self.parts.router.local, self.state.lock().await);
@@ -320,6 +329,13 @@ impl Supervisor {
             return;
         };
         self.stop_replica(&mut state, &partition).await;
+        let closed = async {
+            while self.is_open(id) {
+                sleep(ROUND_INTERVAL / 10).await;
+            }
+        };
+        // If it stays open, the start reports that.
+        let _ = timeout(CLOSE_TIMEOUT, closed).await;
         state.waiting.insert(id, local.add_partition(id));
         if let Some(partition) = local.partitions.get(id) {
             self.start_waiting(&mut state, &partition, Some(voters))

@@ -245,6 +245,12 @@ impl World {
             self.primary.kill([survivor]);
             self.work()?;
         }
+        let partitions = shape.partitions + u8::from(!lags && shape.partitions < 3);
+        if partitions > shape.partitions {
+            // The brokers die while a partition is being added.
+            self.request(&json!({"partitions": {"count": partitions}}), "")?;
+            sleep(Duration::from_millis(self.random.random_range(0..12) * 10));
+        }
         self.primary.kill(dead.clone());
         self.primary.start([survivor])?;
         let request = json!({"brokers": {"remove": dead}});
@@ -255,7 +261,9 @@ impl World {
         self.incident.timelines = None;
         self.check_present()?;
         self.return_removed(&dead)?;
-        self.execute(&resize(3, shape.partitions), &dead, disturbance)
+        self.execute(&resize(3, partitions), &dead, disturbance)?;
+        self.set_partitions(partitions);
+        Ok(())
     }
 
     /// Removed brokers come back with their old data. Whatever they acknowledge must last.

@@ -462,8 +462,8 @@ fn forced_warnings(removed: &BTreeSet<u32>, lossy: &[u32], replaced: Option<u64>
             .push("Every partition keeps a quorum, so no acknowledged work is lost.".to_owned());
     } else {
         warnings.push(format!(
-            "Partitions {lossy:?} have no quorum without brokers {removed:?}. Acknowledged work that only those brokers had is lost; what the backup store has of it stays restorable. A new timeline begins, and keys jump forward."
-        ));
+            "Partitions {lossy:?} have no quorum without brokers {removed:?}. Acknowledged work that only those brokers had is lost; what the backup store has of it stays restorable. A new timeline begins, and keys jump forward." ));
+        warnings.push("Other partitions keep what that work had caused, and may then wait for messages or use definitions that are lost. Only a restore brings all partitions to the same moment.".to_owned());
         warnings.push(format!(
             "Make sure that brokers {removed:?} are down, and not only cut off: together they would serve until they reach a remaining broker."
         ));

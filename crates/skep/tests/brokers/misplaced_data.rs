@@ -29,6 +29,17 @@ fn await_problem(place: &Place, text: &str) {
     }
 }
 
+/// The same for a broker that stays healthy.
+#[track_caller]
+fn await_notice(place: &Place, text: &str) {
+    crate::sinks::eventually(|| {
+        let (_, said) = place
+            .try_get("/actuator/health")
+            .map_err(|error| error.to_string())?;
+        said.contains(text).then_some(()).ok_or(said)
+    });
+}
+
 /// Deletes the content of a data directory, but not the directory itself.
 fn empty(place: &Place) {
     for entry in fs::read_dir(place.data()).unwrap() {
@@ -63,8 +74,8 @@ fn brokers_with_each_others_volumes_serve_nothing() {
             }
         }
         let brokers: Vec<_> = places.iter().map(begin).collect();
-        for (node, keeps) in [(1, "keeps partition 2"), (2, "keeps partition 3")] {
-            await_problem(&places[node], keeps);
+        for node in [1, 2] {
+            await_problem(&places[node], &format!("configured is nodeId {node}"));
         }
         await_ready(&places[0]);
         drop(brokers);
@@ -140,25 +151,35 @@ fn one_broker_with_data_does_not_become_three_without() {
     let broker = alone.start();
     deploy(&alone);
     let created = create(&alone, 5);
+    // It answers only when the cluster record exists.
+    alone.insist(&["cluster", "scale", "--dry-run"]);
     assert_eq!(broker.stop(), Some(0));
     let cluster = Cluster::new(3, 1, 3);
     fs::rename(alone.data(), cluster.places[0].data()).unwrap();
     let brokers: Vec<_> = cluster.places.iter().map(begin).collect();
-    await_problem(&cluster.places[0], "with clusterSize 1");
+    let first = &cluster.places[0];
+    await_notice(first, "skep cluster scale --brokers 3 --replicas 3");
     for place in &cluster.places[1..] {
-        await_problem(place, "node 0 says that");
+        await_notice(place, "is not a member");
     }
+    first.skep(&[
+        "cluster",
+        "scale",
+        "--brokers",
+        "3",
+        "--replicas",
+        "3",
+        "--yes",
+    ]);
+    each_once(&created, &cluster.places[2]);
     drop(brokers);
-    fs::rename(cluster.places[0].data(), alone.data()).unwrap();
-    let broker = alone.start();
-    each_once(&created, &alone);
-    drop(broker);
 }
 
-/// Both with the owner file and without one, as an earlier release leaves it.
+/// Without a cluster record: with the owner file, and without one, as earlier releases leave it.
 #[test]
 fn a_broker_alone_ends_where_its_data_is_of_other_numbers() {
     let mut place = Place::without_store(2);
+    place.set("ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL", "3");
     let broker = place.start();
     deploy(&place);
     let created = create(&place, 10);

@@ -98,7 +98,7 @@ fn ended_instances_of_partitions_that_were_added_after_the_backup_are_found() {
     let all = (200, "\"totalItems\":12");
 
     let rest = new.places[0].serve_rest();
-    let standby = start_standby(&new);
+    let standby = new.places[0].start();
     await_response(rest, "POST", SEARCH, all);
     drop(standby);
 
