@@ -47,10 +47,15 @@ pub struct Routing {
     /// The number of partitions.
     pub partition_count: u32,
     /// How many of them have all definitions, and receive new instances.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub active_partitions: u32,
     /// How many of them receive messages. A change leaves this number alone.
     pub message_partitions: u32,
+}
+
+/// A record without these numbers is written back as it was read.
+pub(crate) fn is_zero<T: Default + PartialEq>(number: &T) -> bool {
+    *number == T::default()
 }
 
 impl Layout {

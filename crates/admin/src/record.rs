@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::exporters::Directives;
 pub use crate::layout::Routing;
-use crate::layout::{Layout, Learner};
+use crate::layout::{Layout, Learner, is_zero};
 use crate::scaling::{Change, FinishedChange};
 
 /// One version of the facts that hold for a whole cluster.
@@ -24,10 +24,10 @@ pub struct ClusterRecord {
     /// The brokers, by node id.
     pub members: BTreeMap<u32, Member>,
     /// The version of the layout, which consists of the members and the next four fields.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub layout_version: u64,
     /// The number of replicas that plans give each partition.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub replication_factor: u32,
     /// The voters of each partition, the preferred leader first.
     pub placement: BTreeMap<u32, Vec<u32>>,

@@ -136,8 +136,8 @@ fn errors_name_key_variable_value_and_expectation() {
     for (name, value, wanted) in [
         (
             "ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT",
-            "65",
-            "zeebe.broker.cluster.partitionsCount (or ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT in the environment) is '65', but must be a whole number from 1 to 64",
+            "129",
+            "zeebe.broker.cluster.partitionsCount (or ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT in the environment) is '129', but must be a whole number from 1 to 128",
         ),
         (
             "ZEEBE_BROKER_CLUSTER_CLUSTERSIZE",
@@ -226,7 +226,8 @@ fn contacts_have_the_usual_port_unless_they_say_another() {
     wrong[4].1 = "one:here";
     let error = config("", &wrong).unwrap_err().to_string();
     assert!(error.contains("'one:here'"), "{error}");
-    assert!(config("", &[]).unwrap().cluster.internal.is_none());
+    let alone = config("", &[]).unwrap().cluster.internal.unwrap();
+    assert!(!alone.expects_others && alone.contacts.is_empty());
 }
 
 #[test]
@@ -522,7 +523,9 @@ fn a_pod_has_the_number_at_the_end_of_its_name() {
     for name in ["2", "skep-2", "my-cluster-2"] {
         assert_eq!(read(name).unwrap().node_id, 2, "{name}");
     }
-    for wrong in ["skep-3", "skep", "-1", "skep-2a", "3"] {
+    // An id beyond the configured size is that of a spare broker.
+    assert_eq!(read("skep-3").unwrap().node_id, 3);
+    for wrong in ["skep-64", "skep", "-1", "skep-2a", "64"] {
         let error = read(wrong).unwrap_err().to_string();
         assert!(error.contains(&format!("is '{wrong}'")), "{error}");
     }

@@ -353,7 +353,7 @@ mod tests {
             own.check(&peer).unwrap_err().to_string()
         };
         assert!(refusal(&|peer| peer.node = NodeId(0)).contains("nodeId"));
-        assert!(refusal(&|peer| peer.node = NodeId(3)).contains("3 nodes"));
+        assert_eq!(own.check(&identity(3)), Ok(()), "a spare broker");
         assert!(refusal(&|peer| peer.cluster = "wasps".to_owned()).contains("clusterName"));
         assert!(refusal(&|peer| peer.shape.partitions = 5).contains("partitionsCount"));
         assert!(refusal(&|peer| peer.incarnation = [1; 16]).contains("restore the same there"));

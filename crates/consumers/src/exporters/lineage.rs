@@ -341,7 +341,7 @@ impl Lineage for StoreLineage {
                 let at = first.agreement(&own_before.log).await?;
                 // Its own branch point is unknown until its first segment is archived.
                 let known = own.agreement(&own_before.log).await?;
-                let is_added = (known.is_none() || known == at)
+                let is_added = (known.is_none_or(|known| known == Position(0)) || known == at)
                     && own_before.position_before(0).await?.is_none()
                     && first_before.position_before(0).await?.is_some()
                     && own

@@ -78,8 +78,9 @@ async fn disturb(group: &mut Group, voters: &[u64]) {
 
 #[test]
 fn crashes_and_partitions_during_changes_lose_nothing() {
-    let seeds = std::env::var("SKEP_RAFT_SEEDS").map_or(4, |seeds| seeds.parse().unwrap());
-    for seed in 0..seeds {
+    let seeds = std::env::var("SKEP_RAFT_SEEDS").unwrap_or_else(|_| "0..4".to_owned());
+    let (from, to) = seeds.split_once("..").unwrap();
+    for seed in from.parse::<u64>().unwrap()..to.parse().unwrap() {
         simulate(seed, Faults::NONE, async |group| {
             group.compacts = seed % 2 == 1;
             group

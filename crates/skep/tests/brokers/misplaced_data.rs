@@ -184,7 +184,7 @@ fn a_broker_alone_ends_where_its_data_is_of_other_numbers() {
     deploy(&place);
     let created = create(&place, 10);
     assert_eq!(broker.stop(), Some(0));
-    let owner = place.data().join("control.json");
+    let owner = place.data().join("owner.json");
     let written = fs::read(&owner).unwrap();
     let partitions = "ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT";
     for (count, has_owner, told) in [

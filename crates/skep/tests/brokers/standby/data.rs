@@ -80,10 +80,10 @@ fn broker_of_the_first_primary_rejoins_without_its_disk() {
 
 #[test]
 fn settings_that_differ_from_the_primary_are_reported() {
-    let mut a = primary(1, 1);
+    let a = primary(1, 1);
     let mut b = standby_of(&a, 1, 2);
     b.set("ZEEBE_BROKER_STANDBY_LEASE", "30s");
-    let (mut old, _new) = (a.start(), start_standby(&b));
+    let (_old, _new) = (a.start(), start_standby(&b));
     for (command, note) in [
         ("standby status", "lease is not in effect"),
         ("standby promote --dry-run", "lease is not in effect"),
@@ -93,14 +93,10 @@ fn settings_that_differ_from_the_primary_are_reported() {
         assert!(text.contains(note), "{text}");
     }
     switch_to(&b);
-    await_standby(&a.places[0], |status| {
-        status["problems"]
-            .to_string()
-            .contains("the primary has 2 partitions")
-    });
-    old.remove(0).stop();
-    a.set("ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT", "2");
-    let _old = start_standby(&a);
+    // The former primary adds the partition by itself.
+    await_standby(&a.places[0], |status| status["role"] == "STANDBY");
+    super::await_caught_up(&a);
+    assert!(a.places[0].get("/actuator/cluster").1.contains(r#""id":2"#));
     let plan = a.places[0].skep(&["standby", "switchover", "--dry-run"]);
     assert!(plan.contains("without a lease"), "{plan}");
 }
