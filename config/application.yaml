@@ -3,11 +3,11 @@
 zeebe:
   broker:
     cluster:
-      # Number of this broker, from 0; each has its own. Of a name such as skep-2, which pods of Kubernetes have, the number at its end counts.
+      # Number of this broker, from 0; each has its own. Of a name such as skep-2, which pods of Kubernetes have, the number at its end counts. From clusterSize on, the broker waits until it is added.
       nodeId: 0
-      # Number of brokers; the same on all of them.
+      # Number of brokers of a new or restored cluster; the same on all of them. Later, 'skep cluster scale' changes it.
       clusterSize: 1
-      # Number of partitions, 1 to 64; the same on all brokers. It cannot change later.
+      # Number of partitions, 1 to 128, of a new or restored cluster; the same on all brokers. It can grow later.
       partitionsCount: 1
       # Replicas of each partition, each on another broker; 3 outlive the loss of any one broker. The same on all brokers.
       replicationFactor: 1
@@ -19,6 +19,8 @@ zeebe:
       electionTimeout: 1s
       # Highest feature level that the cluster may rise to, at least 2. Set it to the current level before an upgrade to keep a rollback possible. By default the level rises when all brokers are upgraded. docs/guides/upgrade.md explains it.
       maxFeatureLevel:
+      # This broker's failure domain, such as an availability zone. A change of the cluster spreads each partition's replicas over the zones.
+      zone:
       # Name of the cluster, the same on all brokers. Backups contain it. Clusters that share a bucket need different base paths.
       clusterName: zeebe-cluster
       # Internal addresses (host:port) of some brokers, separated by commas; the others are found through them. The list may be the same on all brokers. Required from two brokers on.
