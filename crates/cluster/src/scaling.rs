@@ -161,6 +161,10 @@ impl Scaling {
         ))
     }
 
+    fn require_quorum(&self) -> Reply<()> {
+        self.register.has_quorum().then_some(()).ok_or_else(|| refused("A majority of the brokers is not connected. Start them, or remove them with 'skep cluster remove IDS --force' (?force=true)"))
+    }
+
     fn require_record(&self) -> Reply<ClusterRecord> {
         let level = self.router.view.feature_level();
         match self.record() {
@@ -192,10 +196,8 @@ impl Scaling {
             PlanError::Invalid(text) => RequestError::Invalid(unchanged(&text)),
             PlanError::Conflict(text) => refused(&text),
         })?;
-        if !request.force && !self.register.has_quorum() {
-            return Err(refused(
-                "A majority of the brokers is not connected. Start them, or remove them with 'skep cluster remove IDS --force' (?force=true)",
-            ));
+        if !request.force {
+            self.require_quorum()?;
         }
         let is_growing = plan.expected.partition_count() > plan.current.partition_count();
         let outdated = self.router.nodes.layouts.outdated();
@@ -257,6 +259,7 @@ impl Scaling {
     pub async fn cancel(&self, id: u64) -> Reply<ClusterState> {
         let record = self.require_record()?;
         if record.change.iter().any(|it| it.id == id) {
+            self.require_quorum()?;
             let now = now_ms();
             let cancelled = self.register.change(|it| changes::cancel(it, id, now));
             cancelled.await.map_err(unconfirmed)?;

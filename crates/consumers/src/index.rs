@@ -218,6 +218,8 @@ impl Indexes {
             given: given_index(data.path(), partition.0),
             pins: Arc::clone(&one.pins),
             is_backed_up: self.config.backup,
+            is_added: (data.restored().and_then(|marker| marker.message_partitions))
+                .is_some_and(|spread| partition.0 > spread),
             others,
             is_of_others: AtomicBool::new(false),
             settings: Settings {

@@ -64,12 +64,12 @@ fn difference(configured: &Layout, layout: &Layout) -> Option<String> {
     }
     let differences = differences.join("; ");
     Some(if configured.partition_count() < layout.partition_count() {
-        format!("{differences}. Set the cluster's numbers in the configuration")
+        differences
     } else if layout.version == 0 {
         format!("{differences}. To apply the configuration, run '{command}'")
     } else {
         format!(
-            "{differences}. Set the cluster's numbers in the configuration. Only if you have edited it to change the cluster again, run '{command}'"
+            "{differences}. Only if you have edited the configuration to change the cluster again, run '{command}'"
         )
     })
 }
@@ -91,15 +91,13 @@ mod tests {
         let fewer = difference(&Layout::round_robin(1, 3, 3), &layout);
         assert_eq!(
             fewer.as_deref(),
-            Some(
-                "partitionsCount is 1, but the cluster has 2. Set the cluster's numbers in the configuration"
-            )
+            Some("partitionsCount is 1, but the cluster has 2")
         );
         let changed = Layout {
             version: 1,
             ..layout
         };
         let stale = difference(&Layout::round_robin(2, 1, 1), &changed).unwrap();
-        assert!(stale.contains("Only if you have edited it"), "{stale}");
+        assert!(stale.contains("Only if you have edited"), "{stale}");
     }
 }

@@ -17,7 +17,7 @@ use skep_exporter::{
 };
 use skep_index::given::{NotGiven, OtherIndexes};
 use skep_index::{Index, IndexWriter, Settings, given};
-use skep_partition::{Bookkeeping, Event, FrozenContent, Inbox, next_after};
+use skep_partition::{Bookkeeping, Event, FrozenContent, Inbox, LocalPosition, next_after};
 use skep_protocol::{
     BatchHeader, CheckpointId, CheckpointIntent, Intent, Need, PartitionId, Position, RecordType,
     RecordValue,
@@ -73,6 +73,8 @@ pub struct Feeding {
     pub pins: Arc<Pins>,
     /// Whether backups have the index.
     pub is_backed_up: bool,
+    /// Whether the restored cluster has the partition beyond those that store messages.
+    pub is_added: bool,
     /// The partition's other replicas.
     pub others: Arc<dyn OtherIndexes>,
     /// Whether an index of theirs was taken over since the start.
@@ -177,7 +179,10 @@ impl Feeding {
                 self.pins.release_all();
                 // If an index of the others was damaged, too, it would come again.
                 let may_ask = !(anew && self.is_of_others.load(Ordering::Relaxed));
-                let may_ask = may_ask && begin.position > Position(0);
+                // No replica has a history of a partition that a restore has just added. Waiting for one would
+                // leave the first backup without an index.
+                let is_new = self.is_added && begin.next == next_after(LocalPosition::RESTORED);
+                let may_ask = may_ask && begin.position > Position(0) && !is_new;
                 if may_ask && let Some(given) = self.ask_others(begin.position)? {
                     drop(state);
                     return self.feed_from(given, None);

@@ -182,6 +182,12 @@ impl StandbyData {
                 }
             };
             let Some(mut index) = index else {
+                if id.0 <= filling.counted {
+                    warn!(
+                        partition = id.0,
+                        "the backup has no index; searches on this standby will not find what has ended so far"
+                    );
+                }
                 continue;
             };
             if let Some(journal) = filling.journal(id) {

@@ -45,7 +45,7 @@ pub struct Replacement {
     /// Node id of the broker that leaves
     #[arg(value_name = "DEAD", value_parser = node_id())]
     dead: u32,
-    /// Node id of the broker that takes its replicas
+    /// Node id of the new broker
     #[arg(long, value_name = "NEW", value_parser = node_id())]
     with: u32,
 }

@@ -110,6 +110,26 @@ fn ended_instances_of_partitions_that_were_added_after_the_backup_are_found() {
 }
 
 #[test]
+fn first_backup_after_a_switchover_has_the_indexes_of_added_partitions() {
+    let old = primary(1, 1);
+    let new = standby_of(&old, 3, 3);
+    let _old = old.start();
+    deploy(&old.places[0]);
+    let brokers = start_standby(&new);
+    super::switch_to(&new);
+    let place = &new.places[0];
+    create(place, 9);
+    for job_type in ["payment", "shipping"] {
+        place.skep(&["work", job_type, "--idle", "1s"]);
+    }
+    let mut later = standby_of(&old, 1, 3);
+    let rest = later.places[0].serve_rest();
+    let _later = start_standby(&later);
+    await_response(rest, "POST", SEARCH, (200, "\"totalItems\":9"));
+    drop(brokers);
+}
+
+#[test]
 fn standby_with_wrong_settings_ends_and_changes_nothing() {
     const KEY: &str = "ZEEBE_BROKER_DATA_BACKUP_ENCRYPTION_KEY";
     let (key, wrong_key) = ("a".repeat(64), "b".repeat(64));
