@@ -37,7 +37,17 @@ impl World {
         let moved = steps
             .filter(|it| it["operation"] == "PARTITION_JOIN")
             .count();
-        let fair = usize::from(shape.partitions) * 3 / usize::from(shape.brokers + 1);
+        let (replicas, size) = (
+            usize::from(shape.partitions) * 3,
+            usize::from(shape.brokers + 1),
+        );
+        // Round robin gives some brokers more than an even share.
+        let current = plan["currentTopology"].as_array().into_iter().flatten();
+        let loads = current.filter_map(|it| it["partitions"].as_array().map(Vec::len));
+        let excess = loads
+            .map(|load| load.saturating_sub(replicas.div_ceil(size)))
+            .sum();
+        let fair = (replicas / size).max(excess);
         println!("    one more broker moves {moved} replicas");
         ensure!(
             moved == fair,
