@@ -265,9 +265,9 @@ impl LocalPartitions {
         let target = self
             .partitions
             .get(partition)
-            .filter(|it| it.leads() || !it.is_joining());
+            .filter(|it| it.leads() || !it.is_joining() && !it.is_incomplete());
         let target = target.ok_or_else(|| {
-            let reason = format!("this node has no replica of partition {partition}");
+            let reason = format!("this node has no complete replica of partition {partition}");
             QueryError::Unavailable(reason)
         })?;
         match self.standby.get() {

@@ -74,6 +74,15 @@ impl Partition {
         }
     }
 
+    /// Whether the replica has lost its data, or is new, and has not caught up yet.
+    pub(crate) fn is_incomplete(&self) -> bool {
+        self.raft.get().is_some_and(|raft| {
+            let last = raft.standing().last;
+            let is_restored = last.term == 0 && last.index > 0;
+            raft.is_non_voting() && !is_restored
+        })
+    }
+
     /// How far the replica has applied its log.
     pub fn applied(&self) -> skep_consumers::index::Applied<'_> {
         skep_consumers::index::Applied {

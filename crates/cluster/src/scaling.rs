@@ -20,7 +20,7 @@ use std::time::Duration;
 use skep_admin::record::ClusterRecord;
 use skep_admin::scaling::{ClusterState, Plan};
 use skep_admin::{ChangeCluster, Reply, RequestError};
-use skep_config::BrokerConfig;
+use skep_config::{BrokerConfig, Layout};
 use skep_protocol::{Feature, NodeId};
 use skep_record::changes::{self, Facts, PlanError, StepId};
 use skep_record::{ChangeError, Register};
@@ -207,7 +207,17 @@ impl Scaling {
             ));
         }
         plan.warnings.extend(self.contact_warning(&plan));
+        plan.warnings.extend(self.partitioning_warning(&plan));
         Ok((plan, is_lossy))
+    }
+
+    fn partitioning_warning(&self, plan: &Plan) -> Option<String> {
+        let configured = &self.config.cluster.configured;
+        let (count, size) = (configured.partition_count(), configured.size());
+        let usual = Layout::round_robin(count, size, configured.replication_factor);
+        (configured.placement != usual.placement && plan.expected.placement != plan.current.placement).then(|| {
+"The plan does not follow zeebe.broker.experimental.partitioning.fixed, which only places the replicas of a new or restored cluster. Update or remove that setting together with the numbers.".to_owned()
+})
     }
 
     /// Judges by this broker's contact points, which the others usually share.

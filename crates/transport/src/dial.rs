@@ -78,7 +78,7 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_
                 return withdraw(&shared, &address, peer).await;
             }
             // It was dialled only because a cloned machine advertises the original's address.
-            Err(_) if address == shared.own.address => return,
+            Err(_) if address == shared.own.address => return found(shared.own.node),
             Ok((stream, connection)) => {
                 (pause, complaint) = (REDIAL_MIN, None);
                 node = Some(connection.peer.node);

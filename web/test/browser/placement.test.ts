@@ -27,3 +27,10 @@ test("a change is drawn, and the page works without the layout", async () => {
     await page.getByText("An earlier release").waitFor({ state: "detached" });
   });
 });
+
+test("the placement of a real broker is drawn", async () => {
+  await withPage("/cluster", async (page) => {
+    const placement = page.getByRole("region", { name: "Placement" });
+    await placement.getByRole("row", { name: "1 Instances, messages Leader" }).waitFor();
+  });
+});

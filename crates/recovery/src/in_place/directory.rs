@@ -192,7 +192,7 @@ impl Disk for DataDirectory {
             let version = self.config.cluster.layout().version;
             if incarnation.is_some() && layout.map_or(0, |it| it.version) != version {
                 return Err(RequestError::Conflict(format!(
-                    "the brokers or replicas have changed since the restore {id}. Restore that state from the backup store instead: 'skep backup timeline' shows its timeline for 'skep restore cluster --timeline'"
+                    "the brokers, replicas or partitions have changed since the restore {id}. Restore that state from the backup store instead: 'skep backup timeline' shows its timeline for 'skep restore cluster --timeline'"
                 )));
             }
             Ok(incarnation)

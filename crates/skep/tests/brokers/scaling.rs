@@ -9,8 +9,9 @@ use serde_json::{Value, json};
 
 use crate::common::cluster::{Cluster, await_ready, await_status, begin};
 use crate::common::orders::{self, Load};
-use crate::common::{Place, free_port, repository};
+use crate::common::{Place, free_port, repository, request};
 use crate::previous;
+use crate::sinks::eventually;
 
 /// Gives the first place an internal port, and returns more brokers with its configuration.
 fn spares(first: &mut Place, count: u32) -> Vec<Place> {
@@ -91,7 +92,8 @@ fn released_data_grows_and_shrinks_under_a_client() {
         ("--brokers 5 --partitions 6", vec![3, 3, 4, 4, 4]),
         ("--brokers 3", vec![6, 6, 6]),
     ] {
-        change(&first, &format!("scale {arguments}"));
+        let plan = change(&first, &format!("scale {arguments}"));
+        assert!(plan.contains("Only broker 0 was found"), "{plan}");
         let mut found = replicas(&first);
         found.sort_unstable();
         assert_eq!(found, expected, "{arguments}");
@@ -191,6 +193,33 @@ fn an_edited_size_is_answered_with_the_command() {
 }
 
 #[test]
+fn a_replica_without_data_answers_no_search() {
+    let mut cluster = Cluster::new(2, 1, 2);
+    let rest = cluster.places[1].serve_rest();
+    let mut brokers = cluster.start();
+    cluster.rebalance(0);
+    orders::deploy(&cluster.places[0]);
+    orders::create(&cluster.places[0], 3);
+    // It stores all that it has applied.
+    brokers.remove(0).stop();
+    drop(brokers);
+    cluster.places[1].lose_data();
+    let _brokers = Vec::from_iter(cluster.places.iter().map(begin));
+    await_status(&cluster.places[1], |it| it.count("Broker 0 ") > 0);
+    let (status, body) = eventually(|| {
+        let health = cluster.places[1].get("/actuator/health").1;
+        health
+            .contains("has no quorum")
+            .then(|| request(rest, "POST", "/v2/process-instances/search", ""))
+            .ok_or(health)
+    });
+    assert!(
+        status == 503 || body.contains(r#""totalItems":3"#),
+        "{body}"
+    );
+}
+
+#[test]
 fn a_forced_removal_continues_and_the_removed_do_no_harm() {
     let cluster = Cluster::new(3, 2, 3);
     let (mut brokers, first) = (cluster.start(), &cluster.places[0]);
@@ -212,7 +241,8 @@ fn a_forced_removal_continues_and_the_removed_do_no_harm() {
     brokers.extend(cluster.places[1..].iter().map(begin));
     brokers[1].line("sets its data aside");
     cluster.places.iter().for_each(await_ready);
-    change(first, "scale --brokers 3 --replicas 3");
+    let plan = change(first, "scale --brokers 3 --replicas 3");
+    assert!(!plan.contains("initialContactPoints. Name"), "{plan}");
     assert_eq!(replicas(first), [2, 2, 2]);
     orders::each_once(&created, &cluster.places[2]);
 }
