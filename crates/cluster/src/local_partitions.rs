@@ -262,10 +262,11 @@ impl LocalPartitions {
         question: Question,
     ) -> Result<Answer, QueryError> {
         let indexes = self.indexes.get().ok_or(QueryError::Disabled)?;
+        let is_standby = self.standby.get().is_some();
         let target = self
             .partitions
             .get(partition)
-            .filter(|it| it.leads() || !it.is_joining() && !it.is_incomplete());
+            .filter(|it| is_standby || it.leads() || !it.is_joining() && !it.is_incomplete());
         let target = target.ok_or_else(|| {
             let reason = format!("this node has no complete replica of partition {partition}");
             QueryError::Unavailable(reason)

@@ -74,9 +74,9 @@ impl Partition {
         }
     }
 
-    /// Whether the replica has lost its data, or is new, and has not caught up yet.
+    /// Whether the replica has not started, or has not caught up since it lost its data or joined.
     pub(crate) fn is_incomplete(&self) -> bool {
-        self.raft.get().is_some_and(|raft| {
+        self.raft.get().is_none_or(|raft| {
             let last = raft.standing().last;
             let is_restored = last.term == 0 && last.index > 0;
             raft.is_non_voting() && !is_restored
