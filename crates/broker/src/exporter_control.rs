@@ -35,11 +35,10 @@ pub fn open(
     ))
 }
 
-/// Exchanges their state with the other brokers and the backup store until `stopped`.
+/// Exchanges their state with the other brokers until `stopped`.
 pub fn start(control: &Arc<ExporterControl>, stopped: &watch::Receiver<bool>) -> JoinHandle<()> {
-    let with_brokers = unless(requested(stopped.clone()), Arc::clone(control).run());
-    let with_store = Arc::clone(control).store_gaps(requested(stopped.clone()));
+    let running = unless(requested(stopped.clone()), Arc::clone(control).run());
     tokio::spawn(async {
-        tokio::join!(with_brokers, with_store);
+        running.await;
     })
 }

@@ -6,7 +6,6 @@
 //! **Absent on purpose**: what an exporter does when it is disabled, enabled or replayed.
 
 mod directives;
-mod stored_gaps;
 
 use std::mem::discriminant;
 use std::sync::Arc;
@@ -32,7 +31,7 @@ use tracing::info;
 
 use crate::record::level3;
 
-/// How often a broker looks for finished replays and new gaps.
+/// How often a broker looks for finished replays.
 const SYNC_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A change waits twice for the other brokers within the request timeout.
@@ -132,7 +131,7 @@ impl ExporterControl {
                 .iter()
                 .filter(|seen| seen.id == id && seen.feed.orders().leads);
             let partitions = led
-                .map(|seen| progress(&self.exporters, seen, directive.running_replay()))
+                .map(|seen| progress(seen, directive.running_replay()))
                 .collect();
             Some(ExporterReport {
                 exporter_id: id,
@@ -320,7 +319,7 @@ fn find<'a>(all: &'a [ExporterReport], id: &str) -> Reply<&'a ExporterReport> {
     })
 }
 
-fn progress(exporters: &Exporters, seen: &Seen, replay: Option<Replay>) -> ExporterProgress {
+fn progress(seen: &Seen, replay: Option<Replay>) -> ExporterProgress {
     let status = &seen.status;
     let failure = status.failure();
     let (lag_records, lag_time) = status.reported_lag();
@@ -335,7 +334,8 @@ fn progress(exporters: &Exporters, seen: &Seen, replay: Option<Replay>) -> Expor
         .replay()
         .filter(|own| replay.is_some_and(|replay| replay.id == own.id));
     // Read after the replay, so that one that is done comes with all its gaps.
-    let (gaps, acknowledged) = exporters.gaps(seen);
+    let listed = status.listed_gaps().into_iter();
+    let (acknowledged, gaps): (Vec<_>, Vec<_>) = listed.partition(|one| one.is_acknowledged);
     ExporterProgress {
         partition_id: seen.partition.0,
         position: status.acknowledged().0,

@@ -351,14 +351,16 @@ impl NodeHandler {
                     }
                 }
                 self.note_release(from, &status);
-                for told in status.exporters.iter().filter(|_| self.is_member(from)) {
-                    self.local.journals.hear(told);
-                    if let Some(exporters) = &self.exporters {
-                        exporters.hear(told);
-                    }
+                if self.is_member(from) {
+                    status
+                        .exporters
+                        .iter()
+                        .for_each(|told| self.local.journals.hear(told));
+                    self.exporters.iter().for_each(|own| own.hear(&status));
                 }
                 let status = NodeStatus {
                     exporters: Vec::new(),
+                    checkpoints: Vec::new(),
                     ..status
                 };
                 self.view.heard(from, status);

@@ -71,6 +71,9 @@ impl RecordService {
         if is_rollback_expected(config) && register.record().is_none() {
             register.assume_current();
         }
+        if let Some(record) = register.record() {
+            exporters.upgrade(&record.cluster_id);
+        }
         router.nodes.replicate_record(Arc::clone(&register));
         Ok(RecordService {
             register,
@@ -141,6 +144,7 @@ impl RecordService {
             return;
         };
         view.set_recorded_level(FeatureLevel(record.feature_level));
+        self.exporters.upgrade(&record.cluster_id);
         if let Some(reason) = conflict(&record, self.restored_routing)
             && local.partitions.iter().any(|one| one.failure().is_none())
         {

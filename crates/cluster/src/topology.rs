@@ -91,6 +91,7 @@ impl ClusterView {
             replicas: partitions.into_iter().map(follower).collect(),
             addresses: Vec::new(),
             exporters: Vec::new(),
+            checkpoints: Vec::new(),
             message_partitions: message_partitions.unwrap_or(0),
             site: SiteRole::Primary,
             features: Some(FeatureStatus {

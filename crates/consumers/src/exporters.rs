@@ -5,10 +5,11 @@ mod configured;
 pub(crate) mod identity;
 pub(crate) mod lineage;
 mod moves;
-mod positions;
+mod replication;
+mod stored;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+
 use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -20,12 +21,12 @@ use skep_data_dir::DataDir;
 use skep_exporter::limits::{FOLLOW, JOIN_TIMEOUT, READ_BYTES, STOP_TIMEOUT};
 use skep_exporter::thread::ExporterThread;
 use skep_exporter::{
-    Contest, Feed, Lineage, ListedGap, Monitor, OtherReplicas, Phase, Policy, Progress, Publisher,
-    Replay, ReplayProgress, Retained, RowBacklog, Source, Status, Worker,
+    CheckpointStore, Feed, Lineage, Monitor, OtherReplicas, Phase, Policy, Progress, Publisher,
+    Replay, Retained, RowBacklog, SinkKind, Source, Status, Worker,
 };
 use skep_partition::{Bookkeeping, Inspection, LocalPosition, next_after};
-use skep_protocol::node_message::ExporterStatus;
-use skep_protocol::{Index, PartitionId, Position, TimelineName};
+
+use skep_protocol::{Feature, FeatureLevel, Index, PartitionId, Position, TimelineName};
 use skep_raft::{Retention, Subscribers, Subscription};
 use tokio::runtime::Handle;
 use tracing::{info, warn};
@@ -35,22 +36,16 @@ use crate::error::StartError;
 use crate::exporters::configured::Configured;
 use crate::exporters::identity::Identity;
 use crate::exporters::lineage::StoreLineage;
-use crate::exporters::positions::Positions;
+use crate::exporters::stored::StoredCheckpoints;
 use crate::log_share::{disk_bytes, held_bytes_max};
 
 pub use configured::RESTARTED;
 
-/// Follows an exporter's id in a node message that has the progress of its replay.
-const REPLAY: &str = "/replay";
-/// The same for one of its gaps.
-const GAP: &str = "/gap";
-/// The same for a sink that another cluster was seen to use.
-const CONTESTED: &str = "/contested";
-
 /// All exporters of a node.
 pub struct Exporters {
     configured: Vec<Configured>,
-    contests: BTreeMap<String, Arc<Contest>>,
+    /// Identifies the data directory on this machine.
+    volume: u64,
     cluster: ClusterConfig,
     node_id: u32,
     has_index: bool,
@@ -61,6 +56,8 @@ pub struct Exporters {
     is_restored_elsewhere: bool,
     /// The key of the log from which the data was restored.
     parent: Option<String>,
+    /// The number of partitions before a restore first added some.
+    partitions_before: Option<u32>,
     is_continuous: bool,
     is_index_backed_up: bool,
     runtime: Handle,
@@ -81,11 +78,35 @@ struct Running {
     threads: Vec<(PartitionId, ExporterThread, Duration)>,
     /// Each ends when its sender is dropped.
     publishers: Vec<(PartitionId, ExporterThread, Sender<()>)>,
-    /// By id: whether it is enabled, and its replay.
-    controls: BTreeMap<String, (bool, Option<Replay>)>,
-    /// By id: the partition, id and last position of its acknowledged gaps.
-    acknowledged: BTreeMap<String, BTreeSet<(u32, u64, i64)>>,
+    controls: BTreeMap<String, Control>,
+    /// Whether the cluster has reached feature level 4.
+    is_upgraded: bool,
     seen: Vec<Seen>,
+}
+
+/// What operators have decided for an exporter.
+#[derive(Debug, Clone, Default)]
+pub struct Control {
+    /// The id of the change that has last enabled or disabled it.
+    pub change_id: u64,
+    /// Whether it is enabled.
+    pub is_enabled: bool,
+    /// The replay that is to run.
+    pub replay: Option<Replay>,
+    /// The partition, id and last position of its acknowledged gaps.
+    pub acknowledged_gaps: BTreeSet<(u32, u64, i64)>,
+}
+
+impl Control {
+    fn apply(&self, seen: &Seen) {
+        let gaps = self
+            .acknowledged_gaps
+            .iter()
+            .filter(|gap| gap.0 == seen.partition.0);
+        seen.status
+            .acknowledge_gaps(gaps.map(|gap| (gap.1, gap.2)).collect());
+        seen.status.set_change(self.change_id);
+    }
 }
 
 /// An exporter of one partition, with its status.
@@ -103,11 +124,17 @@ pub struct Seen {
     pub lineage: Arc<dyn Lineage>,
     /// The same, with access to the backups.
     pub(crate) store: Arc<StoreLineage>,
-    pub(crate) contest: Arc<Contest>,
-    /// The partition's file for that contest.
-    contested: PathBuf,
+    pub(crate) checkpoints: Arc<dyn CheckpointStore>,
+    kind: SinkKind,
     log: Arc<Subscription>,
     others: Arc<dyn OtherReplicas>,
+}
+
+/// The state of a replica before it applies any entry.
+#[derive(Clone, Copy)]
+pub(crate) struct Opened {
+    pub begin: Progress,
+    pub level: FeatureLevel,
 }
 
 /// The subscriptions of a partition's exporters, in the order of the configuration.
@@ -119,7 +146,7 @@ impl Seen {
         let mut monitor = Monitor::new(Box::new(Log(self.log)), watched, self.lineage, policy);
         let mut was_failing = false;
         while !self.feed.stops_within(FOLLOW) {
-            let checked = monitor.check().and(self.contest.save());
+            let checked = monitor.check();
             let backlog = backlog.as_mut().filter(|_| self.feed.orders().is_enabled);
             let checked = checked.and(backlog.map_or(Ok(()), |one| one.check(is_index_backed_up)));
             if let (Err(reason), false) = (&checked, was_failing) {
@@ -160,11 +187,10 @@ impl Exporters {
     ) -> Result<Exporters, StartError> {
         let disk_bytes =
             disk_bytes(data.path()).map_err(StartError::system("measure the disk".to_owned()))?;
-        let configured = Configured::all(config)?;
-        let contest = |one: &Configured| (one.id.clone(), Arc::new(Contest::new(&one.id)));
+        let volume = identity::volume(data);
         Ok(Exporters {
-            contests: configured.iter().map(contest).collect(),
-            configured,
+            configured: Configured::all(config)?,
+            volume: volume.map_err(StartError::system("identify the data directory".to_owned()))?,
             cluster: config.cluster.clone(),
             node_id: config.node_id,
             has_index: config.index.is_some(),
@@ -172,6 +198,7 @@ impl Exporters {
             identity: Identity::read(config, data),
             is_restored_elsewhere: data.restored().is_some() && !data.keeps_replaced_data(),
             parent: data.restored().and_then(|marker| marker.timeline.clone()),
+            partitions_before: data.restored().and_then(|marker| marker.message_partitions),
             is_continuous: config.backup.continuous.is_some(),
             is_index_backed_up: config.index.as_ref().is_some_and(|index| index.backup),
             runtime: Handle::current(),
@@ -195,8 +222,8 @@ impl Exporters {
             feed.set_leads(self.is_alone(partition));
             let mut running = self.running();
             feed.set_phase(running.feed_phase);
-            if let Some(&(is_enabled, replay)) = running.controls.get(id) {
-                feed.control(is_enabled, replay);
+            if let Some(control) = running.controls.get(id) {
+                feed.control(control.is_enabled, control.replay);
             }
             running
                 .feeds
@@ -219,7 +246,8 @@ impl Exporters {
         opened: &Inspection<'_>,
     ) -> Result<(), StartError> {
         let begin = progress(opened.bookkeeping, opened.log_id);
-        self.start_at(partition, data, subscribed, others, begin)
+        let level = opened.bookkeeping.feature_level();
+        self.start_at(partition, data, subscribed, others, Opened { begin, level })
     }
 
     pub(crate) fn start_at(
@@ -228,72 +256,76 @@ impl Exporters {
         data: &DataDir,
         subscribed: Subscribed,
         others: &Arc<dyn OtherReplicas>,
-        begin: Progress,
+        opened: Opened,
     ) -> Result<(), StartError> {
         let Some((_, log)) = subscribed.0.first() else {
             return Ok(());
         };
         let store = self.lineage(partition, Arc::clone(log));
-        let lineage: Arc<dyn Lineage> = Arc::<StoreLineage>::clone(&store);
         for (configured, (feed, log)) in self.configured.iter().zip(subscribed.0) {
-            let id = &configured.id;
+            let (id, begin) = (&configured.id, opened.begin);
+            let path = data.export_position(partition.0, id);
             let source = Source {
                 partition,
                 log: Box::new(Log(Arc::clone(&log))),
                 begin,
-                position: data.export_position(partition.0, id),
+                position: path.clone(),
             };
-            let gaps = source.position.with_extension("gaps");
-            let contest = Arc::clone(&self.contests[id]);
-            let contested = source.position.with_extension("contested");
-            let unread = StartError::system(format!("read {}", contested.display()));
-            contest.keep_in(contested.clone()).map_err(unread)?;
-            let worker = configured.worker(source, Arc::clone(&self.timeline));
             let failed = |source| StartError::Exporter {
                 id: id.clone(),
                 source,
             };
-            let unstarted = || StartError::system(format!("start the exporter '{id}'"));
-            let policy = self.policy(configured, worker.is_some());
-            let (mut backlog, is_index_backed_up) = (None, self.is_index_backed_up);
-            let status = if let Some(mut worker) = worker.transpose().map_err(failed)? {
-                worker.set_replicas(id.clone(), Arc::clone(others));
-                worker.set_contest(Arc::clone(&contest));
-                worker.set_lineage(Arc::clone(&lineage)).map_err(failed)?;
-                let status = worker.status();
-                status.keep_gaps_in(gaps);
-                self.spawn(&store, configured, worker, &feed)
-                    .map_err(unstarted())?;
-                status
-            } else {
-                let position = Position(0);
-                let status = Arc::new(Status::new(Progress { position, ..begin }));
-                status.inherit(begin.position);
-                if lineage.has_archive() {
-                    let opened = RowBacklog::open(&gaps, Arc::clone(&status), Arc::clone(&lineage));
-                    backlog = Some(opened.map_err(unstarted())?);
-                }
-                status.keep_gaps_in(gaps);
-                status
-            };
+            let worker = configured.worker(source, Arc::clone(&self.timeline));
+            let worker = worker.transpose().map_err(failed)?;
             let seen = Seen {
                 id: id.clone(),
                 partition,
-                status,
+                status: match &worker {
+                    Some(worker) => worker.status(),
+                    None => Arc::new(Status::of_rows(&path, begin).map_err(failed)?),
+                },
                 feed,
-                lineage: Arc::clone(&lineage),
+                lineage: Arc::<StoreLineage>::clone(&store),
                 store: Arc::clone(&store),
-                contest,
-                contested,
+                checkpoints: Arc::new(StoredCheckpoints {
+                    lineage: Arc::clone(&store),
+                    exporter: id.clone(),
+                    parent: self.parent.clone(),
+                }),
+                kind: configured.kind(),
                 log,
                 others: Arc::clone(others),
             };
-            self.running().seen.push(seen.clone());
-            let monitor = move || seen.monitor(policy, backlog, is_index_backed_up);
-            self.run(partition, format!("lag-{partition}-{id}"), monitor)
-                .map_err(unstarted())?;
+            self.register(&seen, opened.level);
+            self.spawn(seen, worker)
+                .map_err(StartError::system(format!("start the exporter '{id}'")))?;
         }
         Ok(())
+    }
+
+    /// Lists an exporter, and gives it what this node knows.
+    fn register(&self, seen: &Seen, level: FeatureLevel) {
+        seen.status.set_volume(self.volume);
+        let stored_from = match seen.kind {
+            SinkKind::Files => Feature::StoredFilePositions.level(),
+            // Earlier releases had no such exporters.
+            SinkKind::Stream => FeatureLevel::UNRECORDED,
+            SinkKind::Records | SinkKind::Rows => Feature::ExporterCheckpoints.level(),
+        };
+        let has_past = self
+            .partitions_before
+            .is_none_or(|count| seen.partition.0 <= count);
+        if level < stored_from && has_past {
+            seen.status.may_predate_restore();
+        }
+        let mut running = self.running();
+        if running.is_upgraded {
+            seen.status.upgrade();
+        }
+        if let Some(control) = running.controls.get(&seen.id) {
+            control.apply(seen);
+        }
+        running.seen.push(seen.clone());
     }
 
     /// Runs work that ends with the feeds of a partition.
@@ -316,50 +348,51 @@ impl Exporters {
         self.cluster.layout().replicas_with_learner(partition.0) == [self.node_id]
     }
 
-    fn policy(&self, configured: &Configured, reads_log: bool) -> Policy {
+    fn policy(&self, kind: SinkKind) -> Policy {
         let layout = self.cluster.layout();
         let replicas = u64::from(layout.partition_count()) * u64::from(layout.replication_factor);
         let here = replicas.div_ceil(u64::from(layout.size().max(1))).max(1);
         let share = held_bytes_max(self.disk_bytes / here);
         Policy {
-            log_bytes: reads_log.then_some(self.log_bytes.unwrap_or(share)),
+            log_bytes: (kind != SinkKind::Rows).then_some(self.log_bytes.unwrap_or(share)),
             allows_gaps: self.when_behind == WhenBehind::Gap,
-            keeps_position: configured.keeps_position(),
+            is_shared: kind.is_shared(),
         }
     }
 
-    fn spawn(
-        &self,
-        lineage: &Arc<StoreLineage>,
-        configured: &Configured,
-        mut worker: Worker,
-        feed: &Arc<Feed>,
-    ) -> std::io::Result<()> {
-        let (id, partition) = (&configured.id, lineage.partition);
-        if !configured.keeps_position() {
-            let positions = Arc::new(Positions::new(Arc::clone(lineage), id, self.parent.clone()));
-            worker.set_positions(Arc::<Positions>::clone(&positions))?;
-            if self.store.is_some() {
-                let publisher = Publisher::new(positions, Arc::clone(feed), &worker);
-                let (name, (running, stop)) = (format!("publish-{partition}-{id}"), channel());
-                let thread = ExporterThread::run(name, move || publisher.run(&stop))?;
-                self.running().publishers.push((partition, thread, running));
-            }
+    /// Starts the threads of an exporter. That of an exporter of rows follows the index's.
+    fn spawn(&self, seen: Seen, worker: Option<Worker>) -> std::io::Result<()> {
+        let (id, partition, kind) = (seen.id.clone(), seen.partition, seen.kind);
+        if self.store.is_some() {
+            let publisher = Publisher::new(seen.checkpoints.clone(), seen.status.clone(), kind);
+            let (feed, (running, stop)) = (Arc::clone(&seen.feed), channel());
+            let name = format!("publish-{partition}-{id}");
+            let thread = ExporterThread::run(name, move || publisher.run(&feed, &stop))?;
+            self.running().publishers.push((partition, thread, running));
         }
-        info!(
-            partition = partition.0,
-            exporter = id,
-            position = worker.status().acknowledged().0,
-            "exporting the records after this position"
-        );
-        let name = format!("export-{partition}-{id}");
-        let thread = ExporterThread::spawn(name, worker, Arc::clone(feed))?;
-        let patience = match configured.keeps_position() {
-            true => JOIN_TIMEOUT,
-            false => STOP_TIMEOUT + JOIN_TIMEOUT,
-        };
-        self.running().threads.push((partition, thread, patience));
-        Ok(())
+        if let Some(mut worker) = worker {
+            worker.set_replicas(id.clone(), Arc::clone(&seen.others));
+            worker.set_lineage(Arc::clone(&seen.lineage), Some(seen.checkpoints.clone()));
+            info!(
+                partition = partition.0,
+                exporter = id,
+                position = seen.status.acknowledged().0,
+                "exporting the records after this position"
+            );
+            let name = format!("export-{partition}-{id}");
+            let thread = ExporterThread::spawn(name, worker, Arc::clone(&seen.feed))?;
+            let patience = match kind.keeps_position() {
+                true => JOIN_TIMEOUT,
+                false => STOP_TIMEOUT + JOIN_TIMEOUT,
+            };
+            self.running().threads.push((partition, thread, patience));
+        }
+        let has_backlog = kind == SinkKind::Rows && seen.lineage.has_archive();
+        let backlog =
+            has_backlog.then(|| RowBacklog::new(seen.status.clone(), seen.lineage.clone()));
+        let (policy, is_index_backed_up) = (self.policy(kind), self.is_index_backed_up);
+        let monitor = move || seen.monitor(policy, backlog, is_index_backed_up);
+        self.run(partition, format!("lag-{partition}-{id}"), monitor)
     }
 
     fn lineage(&self, partition: PartitionId, log: Arc<Subscription>) -> Arc<StoreLineage> {
@@ -382,36 +415,26 @@ impl Exporters {
         })
     }
 
-    /// Enables or disables an exporter on all partitions, also on those that start later, and sets
-    /// its replay; `None` cancels one. It never waits for the exporter.
-    pub fn control(&self, id: &str, is_enabled: bool, replay: Option<Replay>) {
+    /// Controls an exporter on all partitions, also on those that start later. It never waits for the
+    /// exporter.
+    pub fn control(&self, id: &str, control: Control) {
         let mut running = self.running();
-        running.controls.insert(id.to_owned(), (is_enabled, replay));
-        for (_, _, feed) in running.feeds.iter().filter(|(_, of, _)| of == id) {
-            feed.control(is_enabled, replay);
+        for seen in running.seen.iter().filter(|seen| seen.id == id) {
+            control.apply(seen);
         }
+        for (_, _, feed) in running.feeds.iter().filter(|(_, of, _)| of == id) {
+            feed.control(control.is_enabled, control.replay);
+        }
+        running.controls.insert(id.to_owned(), control);
     }
 
-    /// Sets the partition, id and last position of the gaps that operators have acknowledged.
-    pub fn acknowledge(&self, id: &str, gaps: BTreeSet<(u32, u64, i64)>) {
-        self.running().acknowledged.insert(id.to_owned(), gaps);
-    }
-
-    /// An exporter's unacknowledged gaps, and its acknowledged ones.
-    pub fn gaps(&self, seen: &Seen) -> (Vec<ListedGap>, Vec<ListedGap>) {
-        let running = self.running();
-        let acknowledged = running.acknowledged.get(&seen.id);
-        seen.status.listed_gaps().into_iter().partition(|one| {
-            let key = (seen.partition.0, one.id, one.gap.last.0);
-            acknowledged.is_none_or(|all| !all.contains(&key))
-        })
-    }
-
-    /// Notes the id of the change that has last enabled or disabled an exporter. A new one lets it
-    /// take a sink that another cluster was seen to use.
-    pub fn set_change(&self, id: &str, change_id: u64) {
-        if let Some(contest) = self.contests.get(id) {
-            contest.set_change(change_id);
+    /// Notes that the cluster has a record with this id, and so has reached feature level 4.
+    pub fn upgrade(&self, cluster_id: &str) {
+        self.identity
+            .iter()
+            .for_each(|own| own.set_cluster(cluster_id));
+        if !std::mem::replace(&mut self.running().is_upgraded, true) {
+            self.all().iter().for_each(|seen| seen.status.upgrade());
         }
     }
 
@@ -437,39 +460,6 @@ impl Exporters {
                 feed.set_leads(leads);
             }
         }
-    }
-
-    /// Durable progress of the exporters of these partitions, for other replicas. Gaps are sent by
-    /// followers too, since the leader may have been down when they occurred.
-    pub fn durable(&self, is_led: impl Fn(PartitionId) -> bool) -> Vec<ExporterStatus> {
-        let running = self.running();
-        let shared = running
-            .seen
-            .iter()
-            .filter(|seen| !self.is_alone(seen.partition));
-        let exported = shared.flat_map(|seen| {
-            let replay = seen.status.replay().map(|replay| (REPLAY, replay.pack()));
-            // An exporter of rows has no position until its sink has answered.
-            let is_known = seen.status.has_position() || seen.status.acknowledged() > Position(0);
-            let own = seen.status.shared().filter(|_| is_known).map(|at| ("", at));
-            let both = own.into_iter().chain(replay);
-            let gaps = seen
-                .status
-                .listed_gaps()
-                .into_iter()
-                .map(|gap| (GAP, gap.pack()));
-            let all = gaps.chain(both.filter(|_| is_led(seen.partition)));
-            let all = all.chain(seen.contest.pack().map(|packed| (CONTESTED, packed)));
-            all.map(|(suffix, durable)| ExporterStatus {
-                partition: seen.partition,
-                exporter: format!("{}{suffix}", seen.id),
-                next: durable.next,
-                epoch: durable.epoch,
-                sequence: durable.sequence,
-                position: durable.position,
-            })
-        });
-        exported.collect()
     }
 
     /// Reads entries for the exporter of another replica, whose own log lacks them. Fails if this
@@ -516,33 +506,6 @@ impl Exporters {
             .filter(|seen| seen.partition == partition)
         {
             seen.status.log_begins_after(progress(applied, log_id));
-        }
-    }
-
-    /// Notes the progress of another node's exporter.
-    pub fn hear(&self, told: &ExporterStatus) {
-        let running = self.running();
-        let progress = Progress {
-            next: told.next,
-            epoch: told.epoch,
-            sequence: told.sequence,
-            position: told.position,
-        };
-        let contested = told.exporter.strip_suffix(CONTESTED);
-        if let Some(contest) = contested.and_then(|id| self.contests.get(id)) {
-            contest.hear(progress);
-        }
-        for seen in running
-            .seen
-            .iter()
-            .filter(|seen| seen.partition == told.partition)
-        {
-            match told.exporter.strip_prefix(&seen.id) {
-                Some("") => seen.status.hear(progress),
-                Some(GAP) => seen.status.hear_gap(ListedGap::unpack(progress)),
-                Some(REPLAY) => seen.status.set_replay(ReplayProgress::unpack(progress)),
-                _ => {}
-            }
         }
     }
 

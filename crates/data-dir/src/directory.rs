@@ -11,7 +11,7 @@
 //! partitions/{p}.begins-empty    put there by an operator: that p has lost everything is accepted
 //! partitions/{p}.damaged/        a damaged store, until other replicas have replaced it
 //! partitions/{p}.note    what partition p is evaluating
-//! partitions/{p}.{id}.exported   how far exporter id has exported partition p
+//! partitions/{p}.{id}.checkpoint how far exporter id has exported partition p
 //! partitions/{p}.indexed how far the index has read partition p
 //! partitions/{p}.index/  an index that came with its content, until the partition takes it
 //! partitions/{p}.chunks/ what has come of another replica's content, while this one is given it
@@ -221,10 +221,9 @@ impl DataDir {
         self.partition(partition).with_extension("chunks")
     }
 
-    /// The position up to which an exporter has exported a partition.
+    /// An exporter's position below feature level 4. Its checkpoint has another extension.
     pub fn export_position(&self, partition: u32, exporter: &str) -> PathBuf {
-        self.partition(partition)
-            .with_extension(format!("{exporter}.exported"))
+        export_position(&self.path, partition, exporter)
     }
 }
 
@@ -287,6 +286,11 @@ pub fn lock_within(lock: &File, time_limit: Duration) -> Result<(), TryLockError
 /// Where an index waits that came with a partition's content.
 pub fn given_index(data: &Path, partition: u32) -> PathBuf {
     partition_directory(data, partition).with_extension("index")
+}
+
+/// [`DataDir::export_position`] below a data directory.
+pub fn export_position(data: &Path, partition: u32, exporter: &str) -> PathBuf {
+    partition_directory(data, partition).with_extension(format!("{exporter}.exported"))
 }
 
 /// The store of a partition below a data directory.

@@ -27,7 +27,7 @@ pub use control::{
     write_switches,
 };
 pub use decisions::{AtStart, Census, Promise};
-pub use directory::{DataDir, given_index, lock_within, partition_directory};
+pub use directory::{DataDir, export_position, given_index, lock_within, partition_directory};
 pub use error::{OpenError, OwnerError};
 pub use fence::FenceRecord;
 pub use files::bytes_below;

@@ -25,6 +25,9 @@ pub enum ExportError {
     /// The sink has failed. The text names it, and has no secrets.
     #[error("{0}")]
     Sink(String),
+    /// The sink is not, or not yet, this cluster's.
+    #[error(transparent)]
+    Refused(#[from] crate::Refusal),
     /// The timelines or the log archive cannot be read.
     #[error("read the backup store: {0}")]
     Archive(String),

@@ -4,7 +4,7 @@ use skep_protocol::{
     BatchHeader, Intent, Need, PartitionId, Position, Record, RecordType, TimelineName,
 };
 
-use crate::{Election, Epochs, ExportError, Owner, SinkPosition, json};
+use crate::{Election, Epochs, ExportError, SinkKind, SinkPosition, SinkState, json};
 
 /// A record to be exported.
 #[derive(Debug, Clone, Copy)]
@@ -64,9 +64,9 @@ pub trait Exporter: Send {
     /// The mark has been stored: the exporter will not have to go back before it any more.
     fn acknowledged(&mut self, mark: Mark) -> Result<(), ExportError>;
 
-    /// Whether the sink stores the position itself. Marks then mean nothing.
-    fn keeps_position(&self) -> bool {
-        false
+    /// How the sink stores records. If it keeps the position, marks mean nothing.
+    fn kind(&self) -> SinkKind {
+        SinkKind::Stream
     }
 
     /// The last record in a sink that does not keep the position. Its time is `i64::MAX` if it is in
@@ -76,28 +76,13 @@ pub trait Exporter: Send {
         Ok(None)
     }
 
-    /// The position that [`Exporter::open`] has found in the sink.
-    fn sink_position(&self) -> Option<SinkPosition> {
-        None
-    }
-
-    /// The timelines that wrote to the sink before that of its position, the latest first.
-    fn earlier_timelines(&self) -> Vec<u64> {
-        Vec::new()
-    }
-
-    /// The epochs and the heartbeat that it has found with the position.
-    fn sink_epochs(&self) -> (Epochs, i64) {
-        Default::default()
+    /// What [`Exporter::open`] has found in a sink that keeps the position.
+    fn state(&self) -> SinkState {
+        SinkState::default()
     }
 
     /// The epochs and the cluster's number of partitions, to be stored with the next position.
     fn set_origin(&mut self, _epochs: &Epochs, _partition_count: u32) {}
-
-    /// The owner that it has found for partition 1, which every cluster has.
-    fn sink_owner(&self) -> Option<Owner> {
-        None
-    }
 
     /// The position that the next flush stores, after the records and by a compare-and-set. Without
     /// this call, a flush leaves the position as it is.

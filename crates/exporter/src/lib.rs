@@ -2,7 +2,8 @@
 //!
 //! Each exporter of a partition runs on a thread of its own. It reads committed entries from the
 //! log, skips fenced batches, passes each record to an [`Exporter`], and regularly stores how far
-//! the output is durable.
+//! the output is durable, in a [`Checkpoint`]. Whenever it opens its sink, [`decide`] says where it
+//! continues.
 //!
 //! **Invariants**
 //! - Every record of an applied batch is exported at least once, in order of position. After a
@@ -16,7 +17,9 @@
 //! **Absent on purpose**: the engine, Raft, log storage (reached through [`CommittedLog`]),
 //! configuration.
 
+mod checkpoint;
 mod counts;
+mod decision;
 mod epochs;
 mod error;
 mod exporter;
@@ -25,36 +28,39 @@ pub mod file;
 mod filter;
 mod gaps;
 pub mod handover;
-mod inheritance;
 mod json;
 pub mod limits;
 mod lineage;
 mod log;
 mod monitor;
-mod owner;
 mod position;
 mod replicas;
 mod row_backlog;
+mod sink;
 mod status;
+pub mod testkit;
 pub mod thread;
 mod worker;
 
+pub use checkpoint::{
+    Checkpoint, CheckpointStore, Publisher, ReplayProgress, StoredCheckpoint, Tenure, level3,
+};
 pub use counts::Counted;
+pub use decision::{
+    Available, Content, Decider, Decision, History, Observed, Refusal, Resume, Timelines, decide,
+};
 pub use epochs::{Election, Epochs};
 pub use error::ExportError;
 pub use exporter::{Exported, Exporter, Mark};
 pub use feed::{Feed, Orders, Phase, Replay};
 pub use filter::{Filter, UnknownName};
 pub use gaps::{Gap, ListedGap};
-pub use inheritance::{Publisher, StoredPositions};
-pub use lineage::{
-    ArchiveReader, ArchivedBatch, Descent, Lineage, Relation, SUPERSEDED, SinkPosition,
-};
+pub use lineage::{ArchiveReader, ArchivedBatch, Descent, Lineage, Relation};
 pub use log::CommittedLog;
 pub use monitor::{Monitor, Policy};
-pub use owner::{Contest, Owner, OwnerWatch};
 pub use position::{PositionFile, Progress};
 pub use replicas::{OtherReplica, OtherReplicas, Retained};
 pub use row_backlog::RowBacklog;
-pub use status::{Lag, ReplayProgress, Status};
+pub use sink::{Claim, Owner, SinkKind, SinkPosition, SinkState};
+pub use status::{Lag, Status};
 pub use worker::{Source, Worker};

@@ -59,8 +59,12 @@ pub const LOOK_BACK: usize = 64;
 /// How often an idle exporter checks that its sink still has the position. It costs two requests.
 pub const SINK_CHECK: Duration = Duration::from_secs(10);
 
-/// How long a sink's owner must be silent before a restored cluster takes over: three heartbeats.
+/// How long a sink's owner must be silent before another one takes over: three heartbeats.
 pub const OWNER_SILENCE: Duration = Duration::from_secs(30);
+
+/// How long a sink's heartbeat may go on before it shows another cluster: a former leader's last
+/// write may still be on its way.
+pub const TAKEOVER_GRACE: Duration = Duration::from_secs(5);
 
 /// Leader epochs that an index remembers, 40 bytes each: more than any outage of a sink should see.
 pub const EPOCHS_MAX: usize = 1024;
@@ -72,8 +76,8 @@ pub const SINK_EPOCHS_MAX: usize = 64;
 /// several times as many as are written.
 pub const SEGMENTS_CHECKED: usize = 16;
 
-/// How often a file exporter's position is written to the backup store. After the loss of a broker
-/// with its files, the records of this time are exported again.
+/// How often the position is written to the backup store if the sink keeps none. After the loss of
+/// all brokers, the records of this time are exported again.
 pub const PUBLISH_INTERVAL: Duration = Duration::from_secs(10);
 /// How soon it is written once it has passed a backup, so that a restore reports no false gap.
 pub const PUBLISH_CHECK: Duration = Duration::from_millis(250);

@@ -3,30 +3,19 @@
 //! Along the ancestry of the current timeline, each position belongs to exactly one record. All
 //! calls may block on the backup store; an error is a text for the operator, and worth a retry.
 
+use std::time::Instant;
+
 use bytes::Bytes;
 use skep_protocol::{Index, Position, TimelineName};
 
 use crate::position::FIRST_ENTRY;
-use crate::{Election, Epochs, Progress};
-
-/// The error for [`Relation::Superseded`].
-pub const SUPERSEDED: &str = "the sink follows a later timeline of the backup store, so this cluster must not write to it; see 'skep backup timeline'. If this data is the one to keep, stop the other cluster and take over the store (see 'Store ownership' in docs/reference/management-api.md). A site that a promotion or a switchover has replaced can only return as a standby";
-
-/// How far a sink has the records of a partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SinkPosition {
-    /// The id of the timeline.
-    pub timeline: u64,
-    /// Position of the last record.
-    pub position: Position,
-    /// Its timestamp, or 0 if unknown. It distinguishes histories whose timelines have the same id.
-    pub time: i64,
-}
+use crate::{Election, Epochs, Progress, SinkKind};
 
 /// How a sink's position relates to the partition's present.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Relation {
     /// It is on the current timeline, or on an ancestor at or before the branch point.
+    #[default]
     Ancestor,
     /// It is on an abandoned branch; both agree up to and including this position.
     Branched(Position),
@@ -42,21 +31,21 @@ pub enum Relation {
 }
 
 /// How a cluster has come to its current timeline.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Descent {
-    /// It has stopped or fenced the writer of the previous one.
-    Successor,
     /// It knows of no previous one, though its log may have had other ids.
-    First,
-    /// The writer of the previous one may still run.
+    #[default]
+    Start,
+    /// It was restored in place.
+    InPlace,
+    /// It has undone such a restore.
+    Undo,
+    /// The previous primary has handed over.
+    Switchover,
+    /// It has replaced a primary that may still run.
+    Promotion,
+    /// It was restored offline, or has taken over a store. The previous writer may still run.
     Copy,
-}
-
-impl Descent {
-    /// Whether the owner of a sink on another timeline must be silent before it loses the sink.
-    pub fn awaits_owner(self, relation: Relation) -> bool {
-        self == Descent::Copy || self == Descent::First && relation == Relation::Unrecorded
-    }
 }
 
 /// An applied batch from the log archive.
@@ -89,8 +78,19 @@ pub trait Lineage: Send + Sync {
 
     /// Waits until the cluster may export, and returns the id of its timeline. A copy of a running
     /// cluster may not write to a shared sink. It is cheap once that is decided.
-    fn admit(&self, _is_shared: bool) -> Result<u64, String> {
+    fn admit(&self, _kind: SinkKind) -> Result<u64, String> {
         Ok(0)
+    }
+
+    /// The id under which the cluster writes its position to a sink: that of the current timeline,
+    /// or one of its own if other clusters have the same.
+    fn claim_id(&self, _kind: SinkKind) -> Result<u64, String> {
+        Ok(self.current()?.id)
+    }
+
+    /// The time by which heartbeats are watched.
+    fn now(&self) -> Instant {
+        Instant::now()
     }
 
     /// Compares a position on the timeline with this id. On the current timeline, it does not check
@@ -119,21 +119,7 @@ pub trait Lineage: Send + Sync {
 
     /// How the current timeline began.
     fn descent(&self) -> Result<Descent, String> {
-        Ok(Descent::Successor)
-    }
-
-    /// Whether a sink on another timeline can only be of this very log, or of a copy of it.
-    fn is_renamed(&self, relation: Relation) -> Result<bool, String> {
-        Ok(relation == Relation::Unknown && self.descent()? == Descent::First)
-    }
-
-    /// Whether no timeline that this cluster knows has a better right to a sink than it has.
-    fn may_reclaim_from(&self, timeline: u64) -> Result<bool, String> {
-        let relation = self.relation(timeline, Position(0))?;
-        Ok(
-            matches!(relation, Relation::Foreign | Relation::Unrecorded)
-                && !self.is_superseded()?,
-        )
+        Ok(Descent::Start)
     }
 
     /// Whether the continuous backup is enabled. The remaining methods require it.

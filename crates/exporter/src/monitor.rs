@@ -21,8 +21,8 @@ pub struct Policy {
     pub log_bytes: Option<u64>,
     /// Whether the log beyond that is released even if it is not archived.
     pub allows_gaps: bool,
-    /// Whether the sink keeps the position, so that another site can continue there.
-    pub keeps_position: bool,
+    /// Whether another site can continue in the same sink.
+    pub is_shared: bool,
 }
 
 /// Watches one exporter of one partition.
@@ -63,7 +63,7 @@ impl Monitor {
 
     /// To be called about once a second. After an error, more log is kept than necessary.
     pub fn check(&mut self) -> Result<(), String> {
-        let stored = self.status.store_gaps();
+        let stored = self.status.store().map_err(|error| error.to_string());
         let measured = self.measure();
         let released = self.release();
         self.protect().and(released).and(measured).and(stored)
@@ -193,7 +193,7 @@ impl Monitor {
         if !orders.leads || self.status.is_handed_over() {
             return Ok(());
         }
-        if is_behind && self.policy.keeps_position && self.lineage.is_superseded()? {
+        if is_behind && self.policy.is_shared && self.lineage.is_superseded()? {
             self.status.hand_over();
             return Ok(());
         }

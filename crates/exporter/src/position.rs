@@ -1,4 +1,4 @@
-//! An exporter's position on disk: `docs/internals/formats/export-position.md`.
+//! A place in a log, and its file: `docs/internals/formats/export-position.md`.
 //!
 //! **Invariant**: the file holds the last position written, or the one before it if a crash
 //! interrupted the last write.
@@ -27,7 +27,7 @@ const CONTENT_BYTES: usize = 80;
 pub(crate) const FIRST_ENTRY: Index = Index(2);
 
 /// How far a partition's log has been exported.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Progress {
     /// Index of the next log entry.
     pub next: Index,
@@ -60,6 +60,7 @@ pub struct PositionFile {
     /// Number of writes so far.
     count: u64,
     saved: Option<Saved>,
+    is_damaged: bool,
 }
 
 impl PositionFile {
@@ -90,13 +91,15 @@ impl PositionFile {
             .chunks(SLOT_BYTES)
             .filter_map(decode)
             .max_by_key(|(count, _)| *count);
-        if found.is_none() && !bytes.is_empty() {
+        let is_damaged = found.is_none() && !bytes.is_empty();
+        if is_damaged {
             warn!(path = %path.display(), "the exporter's position cannot be read; the exporter starts over");
         }
         Ok(PositionFile {
             file,
             count: found.map_or(0, |(count, _)| count),
             saved: found.map(|(_, saved)| saved),
+            is_damaged,
         })
     }
 
@@ -111,15 +114,12 @@ impl PositionFile {
 
     /// Stores a position and its mark durably, unless they are stored already.
     pub fn store(&mut self, progress: Progress, mark: Mark) -> io::Result<()> {
-        self.save(Saved {
-            progress,
-            mark: Some(mark),
-        })
+        self.save(Some(progress), Some(mark))
     }
 
-    /// Whether it has only ever stored a starting point.
-    pub(crate) const fn is_new(&self) -> bool {
-        self.count <= 1
+    /// Whether it had content that could not be read.
+    pub(crate) const fn is_damaged(&self) -> bool {
+        self.is_damaged
     }
 
     /// The stored position and mark.
@@ -138,11 +138,16 @@ impl PositionFile {
         Some(saved.progress)
     }
 
-    /// Stores a position durably.
-    pub(crate) fn save(&mut self, saved: Saved) -> io::Result<()> {
-        if self.saved == Some(saved) {
+    /// Stores a position durably, if there is one.
+    pub(crate) fn save(
+        &mut self,
+        progress: Option<Progress>,
+        mark: Option<Mark>,
+    ) -> io::Result<()> {
+        let saved = progress.map(|progress| Saved { progress, mark });
+        let Some(saved) = saved.filter(|saved| self.saved != Some(*saved)) else {
             return Ok(());
-        }
+        };
         let count = self.count + 1;
         let place = count % SLOTS * SLOT_BYTES as u64;
         self.file.write_all_at(&encode(count, &saved), place)?;
@@ -226,6 +231,10 @@ mod tests {
         }
     }
 
+    fn save(file: &mut PositionFile, saved: Saved) {
+        file.save(Some(saved.progress), saved.mark).unwrap();
+    }
+
     #[test]
     fn last_saved_position_is_read_back() {
         let directory = tempfile::tempdir().unwrap();
@@ -233,7 +242,7 @@ mod tests {
         let mut file = PositionFile::open(&path).unwrap();
         assert_eq!(file.saved(), None);
         for next in 1..4 {
-            file.save(saved(next)).unwrap();
+            save(&mut file, saved(next));
             assert_eq!(
                 PositionFile::open(&path).unwrap().saved(),
                 Some(saved(next))
@@ -243,7 +252,7 @@ mod tests {
             mark: None,
             ..saved(9)
         };
-        file.save(unmarked).unwrap();
+        save(&mut file, unmarked);
         assert_eq!(PositionFile::open(&path).unwrap().saved(), Some(unmarked));
     }
 
@@ -252,8 +261,8 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("position");
         let mut file = PositionFile::open(&path).unwrap();
-        file.save(saved(1)).unwrap();
-        file.save(saved(2)).unwrap();
+        save(&mut file, saved(1));
+        save(&mut file, saved(2));
         let whole = std::fs::read(&path).unwrap();
         // The second write went to the first slot; it may be cut off at any byte.
         for end in 0..=CONTENT_BYTES + 3 {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use skep_protocol::Index;
 
+use crate::handover::Survey;
 use crate::{ExportError, Progress};
 
 /// What a replica has for an exporter.
@@ -57,6 +58,12 @@ pub(crate) struct Replicas {
 }
 
 impl Replicas {
+    /// The earliest place that the exporter has reached on the replicas that answer.
+    pub fn position(&self) -> Option<Progress> {
+        Survey::of(&self.exporter, &**self.others.as_ref()?)
+            .position()
+            .ok()?
+    }
     /// Searches for an entry. Fails if a replica that may have it does not answer.
     pub fn find(&mut self, index: Index) -> Result<Found, ExportError> {
         let (mut exported, mut failure) = (Vec::new(), None);

@@ -1,23 +1,20 @@
-//! For an exporter of rows: finds how much of its backlog is archived, and stores its progress.
+//! For an exporter of rows: finds how much of its backlog is archived.
 //!
 //! **Invariant**: the archived range begins at or before the sink's last known position, and has no
 //! gap. The stored position serves only to begin it while the sink is down after a restart.
 
-use std::io;
-use std::path::Path;
 use std::sync::Arc;
 
 use skep_protocol::{LogEntry, Position};
 
 use crate::limits::{HOLD_LAG, SEGMENTS_CHECKED};
-use crate::{ArchiveReader, Lineage, Mark, PositionFile, ReplayProgress, Status};
+use crate::{ArchiveReader, Lineage, Status};
 
 /// The backlog of one exporter on one replica, with the continuous backup.
 pub struct RowBacklog {
     status: Arc<Status>,
     lineage: Arc<dyn Lineage>,
-    position: PositionFile,
-    replay: PositionFile,
+
     scan: Option<Scan>,
 }
 
@@ -29,41 +26,19 @@ struct Scan {
 }
 
 impl RowBacklog {
-    /// Opens the files beside `path`, and gives the status the stored progress of a replay.
-    pub fn open(
-        path: &Path,
-        status: Arc<Status>,
-        lineage: Arc<dyn Lineage>,
-    ) -> io::Result<RowBacklog> {
-        let replay = PositionFile::open(&path.with_extension("replayed"))?;
-        if let Some(packed) = replay.progress() {
-            status.set_replay(ReplayProgress::unpack(packed));
-        }
-        let position = PositionFile::open(&path.with_extension("rows"))?;
-        Ok(RowBacklog {
+    /// For the exporter with this status.
+    pub fn new(status: Arc<Status>, lineage: Arc<dyn Lineage>) -> RowBacklog {
+        RowBacklog {
             status,
             lineage,
-            position,
-            replay,
             scan: None,
-        })
+        }
     }
 
     /// To be called about once a second. It sets [`Status::archived`] if backups have the index, which
     /// is needed to make rows from the archive.
     pub fn check(&mut self, is_index_backed_up: bool) -> Result<(), String> {
-        let status = Arc::clone(&self.status);
-        let stored = status
-            .while_open(|| self.store())
-            .unwrap_or(Ok(()))
-            .map_err(|error| format!("store the exporter's progress: {error}"));
-        let exported = match self.status.has_position() {
-            true => self.status.acknowledged(),
-            false => self
-                .position
-                .progress()
-                .map_or(Position(0), |one| one.position),
-        };
+        let exported = self.status.checkpoint().exported;
         self.scan
             .take_if(|scan| !(scan.after..=scan.until).contains(&exported));
         let mut extended = Ok(());
@@ -79,17 +54,7 @@ impl RowBacklog {
         }
         self.status
             .set_archived(self.scan.as_ref().map(|scan| (scan.after, scan.until)));
-        extended.and(stored)
-    }
-
-    fn store(&mut self) -> io::Result<()> {
-        if self.status.has_position() {
-            self.position.store(self.status.durable(), Mark([0; 3]))?;
-        }
-        let replay = self.status.replay();
-        replay.map_or(Ok(()), |replay| {
-            self.replay.store(replay.pack(), Mark([0; 3]))
-        })
+        extended
     }
 }
 

@@ -1,16 +1,18 @@
 //! An exporter's status, for metrics and the operator.
 
-use std::path::PathBuf;
+mod checkpoint;
+
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use skep_protocol::{Epoch, Index, Position, Sequence, ValueType};
+use skep_protocol::{Index, Position, ValueType};
 
+use crate::checkpoint::CheckpointFile;
 use crate::counts::Counts;
-use crate::gaps::GapFile;
 use crate::limits::LAG_SAMPLES;
-use crate::{Counted, ExportError, Gap, ListedGap, Progress};
+use crate::{Checkpoint, Counted, Progress};
 
 /// How far the durable output is behind the partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -21,52 +23,12 @@ pub struct Lag {
     pub time: Duration,
 }
 
-/// Progress of the latest replay.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ReplayProgress {
-    /// The id of the request.
-    pub id: u64,
-    /// The position after which it began.
-    pub from: Position,
-    /// The position up to which it is durable.
-    pub at: Position,
-    /// The position at which it ends.
-    pub until: Position,
-}
-
-impl ReplayProgress {
-    /// Whether the replay is complete.
-    pub fn is_done(&self) -> bool {
-        self.at >= self.until
-    }
-
-    /// Its form in position files and node messages.
-    pub const fn pack(&self) -> Progress {
-        Progress {
-            next: Index(self.id),
-            epoch: Epoch(self.from.0.cast_unsigned()),
-            sequence: Sequence(self.until.0.cast_unsigned()),
-            position: self.at,
-        }
-    }
-
-    /// The inverse of [`ReplayProgress::pack`].
-    pub const fn unpack(packed: Progress) -> ReplayProgress {
-        ReplayProgress {
-            id: packed.next.0,
-            from: Position(packed.epoch.0.cast_signed()),
-            at: packed.position,
-            until: Position(packed.sequence.0.cast_signed()),
-        }
-    }
-}
-
 #[derive(Debug, Default)]
 struct Details {
-    gaps: Vec<ListedGap>,
+    /// The id and last position of the gaps that operators have acknowledged.
+    acknowledged_gaps: BTreeSet<(u64, i64)>,
     skipped: u64,
     last_error: Option<(String, SystemTime)>,
-    replay: Option<ReplayProgress>,
     /// Samples of committed positions that are not acknowledged, with their timestamps.
     pending: Vec<(Position, i64)>,
     /// The position of the state that the replica began with or fetched, and when. The log may have
@@ -75,8 +37,8 @@ struct Details {
     /// Since when the exporter has been failing, or waiting for the first answer of its sink.
     unconfirmed_since: Option<Instant>,
     is_handed_over: bool,
-    /// Where the exporter first started on restored data.
-    began: Option<Progress>,
+    /// The checkpoint that the leader has last sent, and whether its position is yet to be adopted.
+    heard: Option<(Checkpoint, bool)>,
     /// Whether a sink or a leader has reported a position since the start.
     has_position: bool,
     /// The archive has all records after the first position, up to the second.
@@ -88,33 +50,30 @@ struct Details {
 pub struct Status {
     exported: AtomicI64,
     acknowledged: AtomicI64,
-    checkpoint: AtomicI64,
+    last_backup: AtomicI64,
+    change: AtomicU64,
     released: AtomicU64,
     next: AtomicU64,
     lost: AtomicU64,
     counts: Counts,
     details: Mutex<Details>,
-    /// Has its own lock, so that readers never wait for the disk.
-    gap_file: Mutex<Option<GapFile>>,
-    /// Held while a position is written.
-    is_closed: Mutex<bool>,
+    checkpoint: Mutex<Checkpoint>,
+    /// Has its own lock, so that readers never wait for the disk. It is `None` once it is closed.
+    file: Mutex<Option<Option<CheckpointFile>>>,
     failure: Mutex<Option<String>>,
-    /// Progress that is durable.
-    durable: Mutex<Progress>,
-    /// Progress that the leader's exporter last reported as durable.
-    heard: Mutex<Option<Progress>>,
     /// Where the log begins, if a snapshot has replaced the replica's state.
     log_begins: Mutex<Option<Progress>>,
 }
 
 impl Status {
-    /// The status of an exporter whose output is durable up to here.
+    /// The status of an exporter whose output is durable up to here, and that stores nothing.
     pub fn new(durable: Progress) -> Status {
         let (position, next) = (durable.position, durable.next);
         Status {
             exported: AtomicI64::new(position.0),
             acknowledged: AtomicI64::new(position.0),
-            checkpoint: AtomicI64::new(0),
+            last_backup: AtomicI64::new(0),
+            change: AtomicU64::new(0),
             released: AtomicU64::new(next.0),
             next: AtomicU64::new(0),
             lost: AtomicU64::new(0),
@@ -124,11 +83,9 @@ impl Status {
                 unconfirmed_since: Some(Instant::now()),
                 ..Details::default()
             }),
-            gap_file: Mutex::default(),
-            is_closed: Mutex::new(false),
+            checkpoint: Mutex::new(Checkpoint::at(durable)),
+            file: Mutex::new(Some(None)),
             failure: Mutex::new(None),
-            durable: Mutex::new(durable),
-            heard: Mutex::new(None),
             log_begins: Mutex::new(None),
         }
     }
@@ -143,35 +100,23 @@ impl Status {
         Position(self.acknowledged.load(Ordering::Relaxed))
     }
 
-    pub(crate) fn set_began(&self, began: Option<Progress>) {
-        self.details().began = began;
+    /// Position of the last backup's checkpoint that was exported since the start.
+    pub(crate) fn last_backup(&self) -> Position {
+        Position(self.last_backup.load(Ordering::Relaxed))
     }
 
-    /// Whether this is only a starting point on restored data: earlier records may be unexported.
-    pub(crate) fn is_assumed(&self, progress: Progress) -> bool {
-        progress.is_inherited() || self.details().began == Some(progress)
+    pub(crate) fn set_last_backup(&self, position: Position) {
+        self.last_backup.store(position.0, Ordering::Relaxed);
     }
 
-    /// Includes inherited records in the lag of an exporter that has not reached its sink yet.
-    pub(crate) fn lacks_after(&self, position: Position) {
-        let details = self.details();
-        if !details.has_position {
-            self.acknowledged.fetch_min(position.0, Ordering::Relaxed);
-        }
+    /// Notes the id of the change that has last enabled or disabled the exporter. A new one lets it
+    /// take a sink that another cluster was seen to use.
+    pub fn set_change(&self, id: u64) {
+        self.change.store(id, Ordering::Relaxed);
     }
 
-    /// The durable progress, unless other replicas would mistake a starting point for it.
-    pub fn shared(&self) -> Option<Progress> {
-        Some(self.durable()).filter(|at| at.is_inherited() || !self.is_assumed(*at))
-    }
-
-    /// Position of the last checkpoint that was exported since the start.
-    pub(crate) fn checkpoint(&self) -> Position {
-        Position(self.checkpoint.load(Ordering::Relaxed))
-    }
-
-    pub(crate) fn set_checkpoint(&self, position: Position) {
-        self.checkpoint.store(position.0, Ordering::Relaxed);
+    pub(crate) fn change(&self) -> u64 {
+        self.change.load(Ordering::Relaxed)
     }
 
     /// Index of the next log entry: all before it are exported, durable or not. It is 0 until the
@@ -198,67 +143,6 @@ impl Status {
         self.details.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Counts a gap, which the caller logs. A retry that finds it again counts only what is new.
-    pub fn add_gap(&self, gap: Gap) {
-        let mut details = self.details();
-        let ids = details.gaps.iter().map(|one| one.id.saturating_add(1));
-        let id = ids.fold(time_since(0).as_millis() as u64, u64::max);
-        let running = details.replay.filter(|replay| !replay.is_done());
-        let replay = running.map_or(0, |replay| replay.id);
-        let records = ListedGap { gap, id, replay }.merge_into(&mut details.gaps);
-        drop(details);
-        self.lost.fetch_add(records, Ordering::Relaxed);
-        // A full disk must not stop the export. The monitor tries again and logs the failure.
-        let _ = self.store_gaps();
-    }
-
-    /// Lists a gap that was counted elsewhere. It does not wait for the disk.
-    pub fn hear_gap(&self, gap: ListedGap) {
-        gap.merge_into(&mut self.details().gaps);
-    }
-
-    /// Reads earlier gaps from this file, and stores further ones there.
-    pub fn keep_gaps_in(&self, path: PathBuf) {
-        let file = GapFile::open(path);
-        file.stored.iter().for_each(|gap| self.hear_gap(*gap));
-        *self.gap_file.lock().unwrap_or_else(PoisonError::into_inner) = Some(file);
-    }
-
-    pub(crate) fn store_gaps(&self) -> Result<(), String> {
-        let mut file = self.gap_file.lock().unwrap_or_else(PoisonError::into_inner);
-        file.as_mut()
-            .map_or(Ok(()), |file| file.store(self.listed_gaps()))
-    }
-
-    /// Ends all writes to the exporter's files beside the partition. A thread that hangs in a call
-    /// to the sink may return after they were deleted, or when another thread has them.
-    pub fn close(&self) {
-        *self
-            .is_closed
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = true;
-        *self.gap_file.lock().unwrap_or_else(PoisonError::into_inner) = None;
-    }
-
-    /// Runs a write, unless [`Status::close`] came first.
-    pub(crate) fn while_open<T>(&self, write: impl FnOnce() -> T) -> Result<T, ExportError> {
-        let is_closed = self
-            .is_closed
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
-        (!*is_closed).then(write).ok_or(ExportError::Stopped)
-    }
-
-    /// The positions of [`Status::listed_gaps`].
-    pub fn gaps(&self) -> Vec<Gap> {
-        self.details().gaps.iter().map(|one| one.gap).collect()
-    }
-
-    /// The latest gaps, also from before the start and from other replicas.
-    pub fn listed_gaps(&self) -> Vec<ListedGap> {
-        self.details().gaps.clone()
-    }
-
     /// Counts records or rows that the sink got in a reduced form, or not at all.
     pub fn add_skipped(&self, count: u64) {
         self.details().skipped += count;
@@ -272,19 +156,6 @@ impl Status {
     /// The latest failure and its time, also if it is over.
     pub fn last_error(&self) -> Option<(String, SystemTime)> {
         self.details().last_error.clone()
-    }
-
-    /// Progress of the latest replay, on whichever replica.
-    pub fn replay(&self) -> Option<ReplayProgress> {
-        self.details().replay
-    }
-
-    /// Notes the progress of a replay, unless more is known.
-    pub fn set_replay(&self, progress: ReplayProgress) {
-        let known = &mut self.details().replay;
-        if known.is_none_or(|known| (known.id, known.at) <= (progress.id, progress.at)) {
-            *known = Some(progress);
-        }
     }
 
     /// Notes that a record with this position and timestamp is committed.
@@ -390,17 +261,6 @@ impl Status {
         self.exported.store(position.0, Ordering::Relaxed);
     }
 
-    /// The durable progress, which is sent to the exporters of the partition's other replicas.
-    pub fn durable(&self) -> Progress {
-        *self.durable.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Notes what the leader's exporter, on another node, has made durable.
-    pub fn hear(&self, progress: Progress) {
-        let mut heard = self.heard.lock().unwrap_or_else(PoisonError::into_inner);
-        *heard = Some(progress);
-    }
-
     /// Notes that a snapshot has replaced the replica's state: the log now starts after `progress`.
     pub fn log_begins_after(&self, progress: Progress) {
         self.inherit(progress.position);
@@ -422,31 +282,19 @@ impl Status {
         begins.filter(|begins| begins.next > next)
     }
 
-    /// Takes the progress of the leader's exporter, if a new one was reported since the last call.
-    pub fn heard(&self) -> Option<Progress> {
-        let mut heard = self.heard.lock().unwrap_or_else(PoisonError::into_inner);
-        heard.take()
-    }
-
-    /// Notes how far the output is durable.
-    pub fn acknowledge(&self, durable: Progress) {
-        self.acknowledge_at(durable, durable.position);
-    }
-
-    /// Moves the place in the log, which says nothing about the sink.
-    pub(crate) fn set_durable(&self, durable: Progress) {
-        *self.durable.lock().unwrap_or_else(PoisonError::into_inner) = durable;
+    /// Notes that the checkpoint has this place, and the sink this position.
+    pub(crate) fn confirm(&self, durable: Progress, sink: Position) {
         self.released.store(durable.next.0, Ordering::Relaxed);
-    }
-
-    /// [`Status::acknowledge`] for a sink whose position may be before the local one.
-    pub(crate) fn acknowledge_at(&self, durable: Progress, sink: Position) {
-        self.set_durable(durable);
         let works = self.failure().is_none();
         let mut details = self.details();
         self.sink_is_at(sink);
         details.has_position = true;
         details.unconfirmed_since.take_if(|_| works);
+    }
+
+    /// Moves the place in the log, which says nothing about the sink.
+    pub(crate) fn set_released(&self, next: Index) {
+        self.released.store(next.0, Ordering::Relaxed);
     }
 
     /// Notes the position of a sink, which may be before the local one.

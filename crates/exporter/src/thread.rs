@@ -116,7 +116,7 @@ fn follow(worker: &mut Worker, feed: &Feed) -> Result<Next, ExportError> {
         if told.exports() {
             return Ok(Next::Turn);
         }
-        worker.status().set_failure(None);
+        worker.follow();
         if told.stopping {
             return Ok(Next::End);
         }

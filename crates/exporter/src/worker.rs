@@ -1,7 +1,8 @@
 //! One exporter of one partition: reads the log, skips fenced batches, exports records, and stores
 //! its position.
 
-mod past;
+mod archive;
+mod resume;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use skep_protocol::{
 };
 use tracing::{info, warn};
 
+use crate::checkpoint::CheckpointFile;
 use crate::feed::Phase;
 use crate::filter::Needs;
 use crate::limits::{GATHER_MAX, GATHER_MIN, READ_BYTES};
@@ -19,8 +21,7 @@ use crate::position::Saved;
 use crate::replicas::{OtherReplicas, Replicas};
 use crate::status::time_since;
 use crate::{
-    CommittedLog, Election, ExportError, Exported, Exporter, Filter, Mark, PositionFile, Progress,
-    Status,
+    Checkpoint, CommittedLog, Election, ExportError, Exported, Exporter, Filter, Progress, Status,
 };
 
 /// Source of the records.
@@ -31,7 +32,7 @@ pub struct Source {
     pub log: Box<dyn CommittedLog>,
     /// Where an exporter without a stored position starts: the progress of the partition's store.
     pub begin: Progress,
-    /// Path of the position file.
+    /// Path of the position of feature level 3. The checkpoint's differs in its extension.
     pub position: PathBuf,
 }
 
@@ -43,9 +44,7 @@ pub struct Worker {
     exporter: Box<dyn Exporter>,
     needs: Needs,
     counts_records: bool,
-    file: PositionFile,
-    path: PathBuf,
-    /// The durable progress, also before anything is stored.
+    /// The place and the mark of the checkpoint.
     saved: Saved,
     /// Progress of the records passed to the exporter.
     current: Progress,
@@ -54,7 +53,7 @@ pub struct Worker {
     flushed_at: Option<Instant>,
     flush_interval: Duration,
     status: Arc<Status>,
-    past: past::Past,
+    past: resume::Past,
 }
 
 impl Worker {
@@ -69,21 +68,48 @@ impl Worker {
         filter: Filter,
         flush_interval: Duration,
     ) -> Result<Worker, ExportError> {
+        let opened = CheckpointFile::open(&source.position, exporter.kind());
+        Worker::with(source, opened, exporter, filter, flush_interval)
+    }
+
+    /// Creates a consumer on this node, which stores only its position and counts no records.
+    pub fn local(
+        source: Source,
+        exporter: Box<dyn Exporter>,
+        flush_interval: Duration,
+    ) -> Result<Worker, ExportError> {
+        let opened = CheckpointFile::open_position(&source.position);
+        let mut worker = Worker::with(source, opened, exporter, Filter::default(), flush_interval)?;
+        worker.counts_records = false;
+        Ok(worker)
+    }
+
+    fn with(
+        source: Source,
+        opened: std::io::Result<(CheckpointFile, Checkpoint)>,
+        exporter: Box<dyn Exporter>,
+        filter: Filter,
+        flush_interval: Duration,
+    ) -> Result<Worker, ExportError> {
         let Source {
             partition,
             mut log,
             begin,
-            position: path,
+            position,
         } = source;
-        let mut file = PositionFile::open(&path)
-            .map_err(ExportError::file("open the exporter's position", &path))?;
-        let saved = starting_point(file.saved(), begin, &*log)?;
-        // Store the starting point too: nothing may be exported before the next start.
-        file.save(saved)
-            .map_err(ExportError::file("write the exporter's position", &path))?;
+        let (file, mut checkpoint) = opened.map_err(ExportError::file(
+            "read the exporter's checkpoint",
+            &position,
+        ))?;
+        let saved = Saved {
+            progress: starting_point(&mut checkpoint, begin, &*log)?,
+            mark: checkpoint.mark,
+        };
+        // The starting point is stored too: nothing may be exported before the next start.
+        let status = Arc::new(Status::stored_in(file, checkpoint)?);
         let current = saved.progress;
         log.release(current.next);
-        let status = Arc::new(Status::new(current));
+
         status.inherit(begin.position);
         if log.first().map_err(ExportError::Log)? > current.next {
             status.log_begins_after(begin);
@@ -95,15 +121,13 @@ impl Worker {
             needs: Needs::new(&filter, &*exporter),
             counts_records: true,
             exporter,
-            file,
-            path,
             saved,
             current,
             flushed: current,
             flushed_at: None,
             flush_interval,
             status,
-            past: past::Past::default(),
+            past: resume::Past::default(),
         })
     }
 
@@ -114,11 +138,6 @@ impl Worker {
             others: Some(others),
             preferred: 0,
         };
-    }
-
-    /// Leaves [`Status::counts`] empty, for an exporter whose records no metric counts.
-    pub const fn disable_counts(&mut self) {
-        self.counts_records = false;
     }
 
     /// The exporter's status.
@@ -133,7 +152,8 @@ impl Worker {
 
     /// Goes back to the last durable record. Called at the start and after every failure.
     pub fn open(&mut self) -> Result<(), ExportError> {
-        self.status.while_open(|| ())?;
+        self.status.check_open()?;
+        self.settle()?;
         self.current = self.saved.progress;
         self.flushed = self.current;
         self.status.is_at(self.current.position);
@@ -156,51 +176,67 @@ impl Worker {
     /// # Errors
     /// If the position cannot be written.
     pub fn adopt(&mut self) -> Result<(), ExportError> {
-        self.save_replay()?;
-        let heard = self.status.heard();
-        if let Some(progress) = heard.filter(|heard| heard.next > self.saved.progress.next) {
-            // For a sink that keeps the position, a mark only says that it has had records.
-            let has_had_records = self.exporter.keeps_position().then_some(Mark([0; 3]));
-            let mark = self.saved.mark.or(has_had_records);
-            self.write_down(Saved { progress, mark })?;
-            self.release(None);
+        if let Some((progress, exported)) = self.status.heard() {
+            self.take_over(progress, exported)?;
         }
         // If a snapshot has skipped only entries without records, no replica need keep them.
         let own = self.saved.progress;
         let begins = self.status.log_begins_beyond(own.next);
         if let Some(progress) = begins.filter(|begins| begins.position == own.position)
-            && !self.status.is_assumed(own)
+            && let checkpoint = self.status.checkpoint()
+            && checkpoint.is_settled
         {
-            self.write_down(Saved {
-                progress,
-                ..self.saved
-            })?;
+            self.write_down(
+                Saved {
+                    progress,
+                    ..self.saved
+                },
+                checkpoint.exported,
+            )?;
             self.log.release(progress.next);
-            self.status.set_durable(progress);
+            self.status.set_released(progress.next);
         }
         Ok(())
     }
 
-    fn write_down(&mut self, saved: Saved) -> Result<(), ExportError> {
-        let written = self.status.while_open(|| self.file.save(saved))?;
-        written.map_err(ExportError::file(
-            "write the exporter's position",
-            &self.path,
-        ))?;
+    /// Continues at another replica's position if that is further, or if this one has a mere
+    /// starting point, which may be beyond it.
+    fn take_over(&mut self, progress: Progress, exported: Position) -> Result<(), ExportError> {
+        let (own, checkpoint) = (self.saved.progress, self.status.checkpoint());
+        if checkpoint.is_settled && (progress.next, exported) <= (own.next, checkpoint.exported) {
+            return Ok(());
+        }
+        self.write_down(
+            Saved {
+                progress,
+                ..self.saved
+            },
+            exported,
+        )?;
+        if progress.next < own.next {
+            self.status.log_begins_after(own);
+        }
+        self.release(exported);
+        Ok(())
+    }
+
+    fn write_down(&mut self, saved: Saved, exported: Position) -> Result<(), ExportError> {
+        self.status.commit(|own| {
+            (own.progress, own.mark) = (Some(saved.progress), saved.mark);
+            (own.exported, own.is_settled) = (exported.min(saved.progress.position), true);
+        })?;
         self.saved = saved;
         Ok(())
     }
 
-    fn release(&mut self, sink: Option<Position>) {
+    fn release(&mut self, sink: Position) {
         self.log.release(self.saved.progress.next);
-        let durable = self.saved.progress;
-        self.status
-            .acknowledge_at(durable, sink.unwrap_or(durable.position));
+        self.status.confirm(self.saved.progress, sink);
     }
 
     /// Exports some committed entries before `end`, and stops early if the exporter is full.
     pub fn export_piece(&mut self, end: Index) -> Result<(), ExportError> {
-        self.status.while_open(|| ())?;
+        self.status.check_open()?;
         if let Some(detour) = self.past.detour.take() {
             return self.export_archived(detour);
         }
@@ -290,7 +326,7 @@ impl Worker {
         self.current.position =
             self.export_records(index, header, records, self.current.position)?;
         if header.checkpoint != CheckpointId::NONE {
-            self.status.set_checkpoint(self.current.position);
+            self.status.set_last_backup(self.current.position);
         }
         self.current.sequence = header.sequence;
         self.exporter.batch_ended(header, self.current.position);
@@ -364,7 +400,7 @@ impl Worker {
     /// Makes exported records durable, stores the position unless exporting is soft-paused, and
     /// releases the log.
     pub fn flush(&mut self, phase: Phase) -> Result<(), ExportError> {
-        self.status.while_open(|| ())?;
+        self.status.check_open()?;
         if self.past.ahead.is_some() {
             // Until the sink's position is found in the log, the records before it may be needed.
             return Ok(());
@@ -376,7 +412,7 @@ impl Worker {
         let mark = self.exporter.flush();
         self.status.add_skipped(self.exporter.take_skipped());
         let mark = mark?;
-        self.past.owner.owns();
+        self.has_written();
         let has_advanced = std::mem::take(&mut self.past.is_dirty) || self.flushed != self.current;
         self.flushed = self.current;
         self.flushed_at = Some(Instant::now());
@@ -387,11 +423,14 @@ impl Worker {
             progress: self.current,
             mark: Some(mark),
         };
-        self.write_down(saved)?;
+        let exported = self.position_of_sink().unwrap_or(self.current.position);
+        self.past
+            .replay
+            .into_iter()
+            .for_each(|replay| self.status.set_replay(replay));
+        self.write_down(saved, exported)?;
         self.exporter.acknowledged(mark)?;
-        self.release(self.position_of_sink());
-        self.acknowledge_replay()?;
-        self.past.has_owned |= self.past.sink.is_some();
+        self.release(exported);
         // A sink may accept its position and still refuse records.
         let works = has_advanced || self.past.sink.is_none() || self.status.lag().records == 0;
         if (works || phase == Phase::Paused) && self.status.set_failure(None).is_some() {
@@ -416,25 +455,21 @@ impl Worker {
 
 /// Where to continue: at the stored position, unless that is beyond the end of the log.
 fn starting_point(
-    saved: Option<Saved>,
+    checkpoint: &mut Checkpoint,
     begin: Progress,
     log: &dyn CommittedLog,
-) -> Result<Saved, ExportError> {
-    let anew = Saved {
-        progress: begin,
-        mark: saved.and_then(|saved| saved.mark),
-    };
-    let Some(saved) = saved else {
-        return Ok(anew);
-    };
-    let end = log.end().map_err(ExportError::Log)?;
-    if saved.progress.next <= end {
-        return Ok(saved);
+) -> Result<Progress, ExportError> {
+    match checkpoint.progress {
+        Some(stored) if stored.next <= log.end().map_err(ExportError::Log)? => return Ok(stored),
+        Some(stored) => warn!(
+            exported = stored.position.0,
+            begins_after = begin.position.0,
+            "the exporter's position is beyond the end of the log; it continues from the partition's state"
+        ),
+        // The position that a restore has carried over may be in the work that it has undone.
+        None if !begin.is_inherited() => checkpoint.exported = Position(0),
+        None => {}
     }
-    warn!(
-        exported = saved.progress.position.0,
-        begins_after = begin.position.0,
-        "the exporter's position is beyond the end of the log; it continues from the partition's state"
-    );
-    Ok(anew)
+    checkpoint.exported = checkpoint.exported.min(begin.position);
+    Ok(*checkpoint.progress.insert(begin))
 }

@@ -332,7 +332,10 @@ fn next_leaders_exporter_continues_at_the_durable_position() {
     log.batch(2);
     export_all(&mut former, &log);
     // The former leader fails, and with it what it has not flushed.
-    next.status().hear(former.status().durable());
+    next.status().hear(
+        &skep_exporter::Checkpoint::at(former.status().durable()),
+        true,
+    );
     next.adopt().unwrap();
     assert_eq!(next.status().acknowledged(), Position(4));
     assert_eq!(log.released(), Index(2));
@@ -343,7 +346,8 @@ fn next_leaders_exporter_continues_at_the_durable_position() {
     next.flush(Phase::Exporting).unwrap();
     assert_eq!(places[1].positions(), [5, 6, 7]);
     // Progress behind its own is ignored.
-    next.status().hear(NOTHING);
+    next.status()
+        .hear(&skep_exporter::Checkpoint::at(NOTHING), true);
     next.adopt().unwrap();
     assert_eq!(next.status().acknowledged(), Position(7));
 }
@@ -362,7 +366,7 @@ fn exporter_of_a_follower_exports_nothing_until_it_leads() {
     let mut heard = NOTHING;
     heard.next = Index(1);
     heard.epoch = skep_protocol::Epoch(1);
-    status.hear(heard);
+    status.hear(&skep_exporter::Checkpoint::at(heard), true);
     while status.released() != Index(1) {
         std::thread::yield_now();
     }
@@ -431,7 +435,9 @@ fn snapshot_of_exported_records_needs_no_other_replica() {
     log.epoch();
     log.batch(1);
     log.batch(1);
-    worker.status().hear(log.progress());
+    worker
+        .status()
+        .hear(&skep_exporter::Checkpoint::at(log.progress()), true);
     log.epoch();
     log.compact(4);
     worker.status().log_begins_after(log.progress());
@@ -452,7 +458,9 @@ fn abandoned_worker_leaves_the_position_alone() {
     log.epoch();
     log.batch(2);
     worker.status().close();
-    worker.status().hear(log.progress());
+    worker
+        .status()
+        .hear(&skep_exporter::Checkpoint::at(log.progress()), true);
     assert!(worker.adopt().is_err() && worker.open().is_err());
     assert_eq!(place.worker(&log, NOTHING).status().durable(), NOTHING);
 }
@@ -463,12 +471,13 @@ fn records_before_a_snapshot_come_from_another_replica() {
         let (place, own, other) = (Place::new(), Log::default(), Log::default());
         let mut worker = place.worker(&own, NOTHING);
         let both = |append: fn(&Log)| [&own, &other].into_iter().for_each(append);
+        both(|log| log.push(bytes::Bytes::new()));
         both(Log::epoch);
         both(|log| log.batch(2));
         let exported = other.progress();
-        other.compact(2);
+        other.compact(3);
         (0..3).for_each(|_| both(|log| log.batch(1)));
-        own.compact(5);
+        own.compact(6);
         worker.status().log_begins_after(own.progress());
         if restarts {
             worker = place.worker(&own, own.progress());

@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use skep_exporter::{Epochs, ExportError, Exported, Exporter, Mark, Owner, SinkPosition};
-use skep_protocol::{Intent, Need, PartitionId, Position, RecordType, TimelineName, ValueType};
+use skep_exporter::{
+    Epochs, ExportError, Exported, Exporter, Mark, SinkKind, SinkPosition, SinkState,
+};
+use skep_protocol::{Intent, Need, PartitionId, RecordType, TimelineName, ValueType};
 
 use crate::bulk::BulkWriter;
 use crate::document::{Document, Extent, IdForm};
@@ -155,31 +157,18 @@ impl Exporter for SearchExporter {
         Ok(())
     }
 
-    fn keeps_position(&self) -> bool {
-        true
+    fn kind(&self) -> SinkKind {
+        SinkKind::Records
     }
 
-    fn sink_position(&self) -> Option<SinkPosition> {
-        let (timeline, position, time) = self.session.as_ref()?.state.exported?;
-        Some(SinkPosition {
-            timeline,
-            position: Position(position),
-            time,
-        })
-    }
-
-    fn earlier_timelines(&self) -> Vec<u64> {
-        let session = self.session.as_ref();
-        session.map_or_else(Vec::new, |session| session.state.earlier.clone())
-    }
-
-    fn sink_epochs(&self) -> (Epochs, i64) {
-        let origin = self
-            .session
-            .as_ref()
-            .and_then(|one| one.state.origin.as_ref());
-        let found = origin.map(|one| (Epochs::from_numbers(&one.epochs), one.heartbeat));
-        found.unwrap_or_default()
+    fn state(&self) -> SinkState {
+        let Some(session) = &self.session else {
+            return SinkState::default();
+        };
+        SinkState {
+            claim: session.state.claim(),
+            owner: session.owner,
+        }
     }
 
     fn set_origin(&mut self, epochs: &Epochs, partition_count: u32) {
@@ -191,10 +180,6 @@ impl Exporter for SearchExporter {
                 heartbeat: stored.map_or(1, |one| one.heartbeat.wrapping_add(1)),
             });
         }
-    }
-
-    fn sink_owner(&self) -> Option<Owner> {
-        self.session.as_ref()?.owner
     }
 
     fn set_position(&mut self, position: SinkPosition) {

@@ -49,6 +49,27 @@ pub(crate) struct Origin {
 }
 
 impl State {
+    pub fn claim(&self) -> Option<skep_exporter::Claim> {
+        let (timeline, position, time) = self.exported?;
+        let origin = self.origin.as_ref();
+        let position = skep_protocol::Position(position);
+        Some(skep_exporter::Claim {
+            timeline: Some(timeline),
+            position,
+            complete: position,
+            time,
+            earlier: self
+                .earlier
+                .iter()
+                .map(|id| (*id, skep_protocol::Position(0)))
+                .collect(),
+            epochs: origin
+                .map(|one| skep_exporter::Epochs::from_numbers(&one.epochs))
+                .unwrap_or_default(),
+            heartbeat: origin.map_or(0, |one| one.heartbeat),
+        })
+    }
+
     pub fn owner(&self) -> Option<Owner> {
         let origin = self.origin.as_ref();
         Some(Owner {

@@ -61,6 +61,8 @@ features! {
     SearchLabels = V3,
     /// Draining and fencing a site.
     SiteFence = V3,
+    /// Positions of file exporters in the backup store.
+    StoredFilePositions = V3,
     /// Listing the tokens that wait at joins.
     WaitingJoins = V3,
 
@@ -88,6 +90,8 @@ features! {
     OwnPasswordChange = V4,
     /// The cluster's access checks in the partitions' state.
     RecordedProtection = V4,
+    /// One checkpoint for each exporter, on disk and between brokers.
+    ExporterCheckpoints = V4,
     /// Node statuses with tagged fields.
     TaggedNodeStatus = V4,
     /// Documents that belong to tenants.

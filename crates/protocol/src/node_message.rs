@@ -60,14 +60,29 @@ pub struct NodeStatus {
     pub replicas: Vec<ReplicaStatus>,
     /// Known addresses of brokers.
     pub addresses: Vec<String>,
-    /// Progress of its exporters, for the partitions that it leads.
+    /// Progress of its log archives and, below feature level 4, of its exporters.
     pub exporters: Vec<ExporterStatus>,
+    /// Checkpoints of its exporters. Only the tagged form has them.
+    pub checkpoints: Vec<ExporterCheckpoint>,
     /// Number of partitions that messages are spread over, if the cluster has more; else 0.
     pub message_partitions: u32,
     /// Its feature levels; `None` if its release reports none.
     pub features: Option<FeatureStatus>,
     /// The role of its site. It is sent only together with `features`.
     pub site: SiteRole,
+}
+
+/// The checkpoint of an exporter on a partition.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ExporterCheckpoint {
+    /// The partition.
+    pub partition: PartitionId,
+    /// Id of the exporter.
+    pub exporter: String,
+    /// Whether the sender leads the partition.
+    pub is_leader: bool,
+    /// The checkpoint, as JSON.
+    pub document: String,
 }
 
 /// Durable progress of an exporter on a partition.

@@ -1,6 +1,7 @@
 //! Restores a data directory: a backup, or a moment after it.
 
 pub(crate) mod added;
+mod exporters;
 pub(crate) mod grown;
 mod index;
 pub(crate) mod journal;
@@ -205,6 +206,10 @@ pub async fn restore(
     };
     match filling.fill(config).await {
         Ok(missing) => {
+            if let Some(log) = &found.timeline {
+                let partitions = &found.backup.partitions;
+                exporters::carry(config, &**store, log, partitions, target.staging()).await;
+            }
             target.commit(&marker(&found, nonce))?;
             let mut restored = restored(Outcome::Done);
             restored.notes.extend(missing);

@@ -24,6 +24,7 @@ mod cluster;
 pub mod consensus;
 mod cuts;
 mod effects;
+mod exporters;
 mod faults;
 mod in_place;
 pub mod invariants;
@@ -45,6 +46,7 @@ mod stores;
 mod violation;
 mod world;
 
+pub use exporters::export;
 pub use in_place::restore_in_place;
 pub use run::{Found, Report, run};
 pub use settings::{ClusterRates, ClusterSettings, JournalSettings, Plant, Rates, Settings};

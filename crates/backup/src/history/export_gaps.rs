@@ -1,4 +1,5 @@
-//! The object with the gaps of exporters: `docs/internals/formats/exporter-directives.md`.
+//! The object in which feature level 3 has stored the gaps of exporters:
+//! `docs/internals/formats/export-position.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +28,7 @@ pub struct ExporterGaps {
     pub acknowledged: BTreeSet<(u32, u64, i64)>,
 }
 
-/// Reads the object. A damaged one counts as empty, so that the brokers replace it.
+/// Reads the object. A damaged one counts as empty.
 pub async fn read(
     store: &dyn BlobStore,
     retry: &RetryPolicy,

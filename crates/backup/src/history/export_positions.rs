@@ -1,4 +1,4 @@
-//! The objects with the positions of file exporters: `docs/internals/formats/export-position.md`.
+//! The objects with the checkpoints of exporters: `docs/internals/formats/export-position.md`.
 
 use serde::{Deserialize, Serialize};
 use skep_blob::{BlobStore, list_sorted};
@@ -17,14 +17,17 @@ const FORMAT: Format = Format {
 /// Bounds the memory of a listing.
 const OBJECTS_MAX: usize = 100 * TIMELINES_MAX;
 
-/// The content of an object. A later one compares as greater.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// The content of an object.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Published {
     /// When its writer began to lead. Older records beyond the position may be of a history that a
     /// rollback has abandoned.
     pub since_ms: i64,
     /// The position of the last record.
     pub position: i64,
+    /// The whole checkpoint, which earlier releases neither write nor read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checkpoint: Option<serde_json::Value>,
 }
 
 /// The positions of one exporter of one partition, by timeline id.
@@ -41,9 +44,10 @@ impl ExportPositions {
         format!("{}/{timeline:016x}.json", self.0)
     }
 
-    /// The timelines that have a position.
+    /// The timelines that have a position, the last one written first.
     pub async fn timelines(&self, store: &dyn BlobStore) -> Result<Vec<u64>, BackupError> {
-        let listed = list_sorted(store, &self.0, TIMELINES_MAX).await?;
+        let mut listed = list_sorted(store, &self.0, TIMELINES_MAX).await?;
+        listed.sort_by_key(|one| std::cmp::Reverse(one.modified));
         let names = listed.iter().filter_map(|one| one.path.rsplit('/').next());
         let id = |name: &str| u64::from_str_radix(name.strip_suffix(".json")?, 16).ok();
         Ok(names.filter_map(id).collect())
@@ -63,9 +67,9 @@ impl ExportPositions {
         &self,
         store: &dyn BlobStore,
         timeline: u64,
-        position: Published,
+        position: &Published,
     ) -> Result<(), BackupError> {
-        let bytes = document::encode(FORMAT, &position);
+        let bytes = document::encode(FORMAT, position);
         Ok(store.put(&self.path(timeline), bytes).await?)
     }
 }
@@ -98,7 +102,9 @@ pub(crate) async fn raise(
     position: Published,
     retry: &RetryPolicy,
 ) -> Result<(), BackupError> {
-    if read(store, path, retry).await? < Some(position) {
+    let order = |one: &Published| (one.since_ms, one.position);
+    let stored = read(store, path, retry).await?;
+    if stored.is_none_or(|stored| stored != position && order(&stored) <= order(&position)) {
         let put = || store.put(path, document::encode(FORMAT, &position));
         retry.run(put).await?;
     }

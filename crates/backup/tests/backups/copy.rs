@@ -235,6 +235,6 @@ async fn export_positions_of_version_1_are_raised_in_the_copy() {
         assert_eq!(read.unwrap().position, expected);
     }
     let other = ExportPositions::new("file", PartitionId(10));
-    other.write(&*to, 1, Published::default()).await.unwrap();
+    other.write(&*to, 1, &Published::default()).await.unwrap();
     assert_eq!(positions.timelines(&*to).await.unwrap(), [0xab]);
 }

@@ -102,11 +102,16 @@ impl SinkMetrics {
         }
     }
 
-    fn set(&self, label: &Label, seen: &Seen, gaps: usize) {
+    fn set(&self, label: &Label, seen: &Seen) {
         let (status, orders) = (&seen.status, seen.feed.orders());
         let set = |family: &Family<Label, Gauge>, value| family.get_or_create(label).set(value);
         set(&self.enabled, orders.is_enabled.into());
-        set(&self.gaps, if orders.leads { gaps as i64 } else { 0 });
+        let gaps = seen
+            .status
+            .listed_gaps()
+            .into_iter()
+            .filter(|one| orders.leads && !one.is_acknowledged);
+        set(&self.gaps, gaps.count() as i64);
         let (records, time) = match orders.leads {
             true => status.reported_lag(),
             false => (Some(0), Duration::ZERO),
@@ -204,7 +209,7 @@ impl ExporterMetrics {
         let phase = exporters.phase();
         let mut behind = Vec::new();
         for seen in exporters.all() {
-            behind.extend(self.set_one(&seen, exporters.gaps(&seen).0.len()));
+            behind.extend(self.set_one(&seen));
             let partition = seen.partition.0;
             let state = self.state.get_or_create(&OfPartition { partition });
             state.set(match phase {
@@ -217,12 +222,12 @@ impl ExporterMetrics {
     }
 
     /// Updates the metrics of one exporter, and returns the delays of its records.
-    fn set_one(&self, seen: &Seen, gaps: usize) -> Vec<(OfType, skep_histogram::Seen)> {
+    fn set_one(&self, seen: &Seen) -> Vec<(OfType, skep_histogram::Seen)> {
         let label = Label {
             exporter: seen.id.clone(),
             partition: seen.partition.0,
         };
-        self.sinks.set(&label, seen, gaps);
+        self.sinks.set(&label, seen);
         let status = &seen.status;
         let set =
             |family: &Family<Label, Gauge>, value: i64| family.get_or_create(&label).set(value);

@@ -30,10 +30,9 @@ pub async fn tell_status(
         });
         nodes.note_led(&view).await;
         if let Some(mut status) = view.own_status() {
-            let exporters = exporters.iter();
-            status.exporters = exporters
-                .flat_map(|it| it.durable(|id| view.leads(id)))
-                .collect();
+            if let Some(exporters) = &exporters {
+                exporters.tell(&mut status, |id| view.leads(id));
+            }
             let archives = local.journals.durable(|partition| view.leads(partition));
             status.exporters.extend(archives);
             nodes.tell_status(status, view.feature_level());

@@ -7,7 +7,7 @@ use std::sync::{Arc, Weak};
 
 use futures::future::BoxFuture;
 use skep_admin::exporters::{DesiredState, Directives};
-use skep_consumers::exporters::Exporters;
+use skep_consumers::exporters::{Control, Exporters};
 use skep_data_dir::ownership::Ownership;
 use skep_data_dir::{read_switches, write_switches};
 use skep_exporter::limits::GAPS_SHOWN;
@@ -131,9 +131,13 @@ impl Host for BrokerHost {
                 id: replay.id,
                 from: replay.from_ms.cast_signed(),
             });
-            exporters.set_change(id, directive.change_id);
-            exporters.control(id, is_enabled, replay);
-            exporters.acknowledge(id, directive.acknowledged_gaps.clone());
+            let control = Control {
+                change_id: directive.change_id,
+                is_enabled,
+                replay,
+                acknowledged_gaps: directive.acknowledged_gaps.clone(),
+            };
+            exporters.control(id, control);
         }
         let phase = match switches.exporting.phase {
             ExportingPhase::Exporting => Phase::Exporting,

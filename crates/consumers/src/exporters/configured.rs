@@ -8,7 +8,7 @@ use std::time::Duration;
 use skep_config::{BrokerConfig, ExporterKind, FileExporterConfig};
 use skep_data_dir::lock_within;
 use skep_exporter::file::{FileExporter, FileOptions};
-use skep_exporter::{ExportError, Filter, Source, Worker};
+use skep_exporter::{ExportError, Filter, SinkKind, Source, Worker};
 use skep_opensearch::SearchSink;
 use skep_protocol::TimelineName;
 use skep_system::clock::now_ms;
@@ -69,9 +69,13 @@ impl Configured {
         each.collect()
     }
 
-    /// Whether the sink stores the position itself.
-    pub const fn keeps_position(&self) -> bool {
-        !matches!(self.sink, Sink::File { .. })
+    /// How the sink stores what it gets.
+    pub const fn kind(&self) -> SinkKind {
+        match self.sink {
+            Sink::File { .. } => SinkKind::Files,
+            Sink::Search(..) => SinkKind::Records,
+            Sink::Rows => SinkKind::Rows,
+        }
     }
 
     /// Whether it reads the log, and not the index.

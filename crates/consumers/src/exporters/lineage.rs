@@ -15,7 +15,8 @@ use skep_backup_service::store::{OwnedStore, SinkRefusal, timeline_name};
 use skep_config::ClusterConfig;
 use skep_exporter::limits::ARCHIVE_TIMEOUT;
 use skep_exporter::{
-    ArchiveReader, ArchivedBatch, Descent, Election, Epochs, Lineage, Progress, Relation,
+    ArchiveReader, ArchivedBatch, Descent, Election, Epochs, Lineage, Progress, Refusal, Relation,
+    SinkKind,
 };
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Index, PartitionId, Position, TimelineName};
@@ -24,7 +25,7 @@ use skep_system::clock::now_ms;
 use tokio::runtime::Handle;
 use tracing::warn;
 
-use super::identity::Identity;
+use super::identity::{Identity, shared_timeline};
 use crate::index::RowSource;
 
 /// How long an exporter waits for the index before it reports that.
@@ -98,6 +99,12 @@ impl StoreLineage {
         })?;
         cached().clone_from(&head);
         Ok(head.history)
+    }
+
+    /// Replaces the id that all clusters without a backup store share.
+    fn unique(&self, id: u64, kind: SinkKind) -> u64 {
+        let own = self.identity.as_ref().filter(|_| id == shared_timeline());
+        own.and_then(|own| own.claim_id(kind)).unwrap_or(id)
     }
 
     /// The relation to a timeline that no store records.
@@ -185,7 +192,7 @@ impl Lineage for StoreLineage {
         Ok(*self.timeline.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn admit(&self, is_shared: bool) -> Result<u64, String> {
+    fn admit(&self, kind: SinkKind) -> Result<u64, String> {
         if let Some(store) = &self.store {
             if store.check_sinks() == Err(SinkRefusal::Undecided) {
                 let store = Arc::clone(store);
@@ -194,15 +201,24 @@ impl Lineage for StoreLineage {
                     decided.map_err(|_| SinkRefusal::Undecided)
                 })?;
             }
-            if is_shared {
+            if kind.is_shared() {
                 store.check_sinks().map_err(|refusal| refusal.to_string())?;
             }
+            // The new primary waits for the heartbeat to stop.
+            if kind.keeps_position() && store.is_superseded() {
+                return Err(Refusal::Superseded.to_string());
+            }
         }
-        Ok(self
+        let id = self
             .timeline
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
-            .id)
+            .id;
+        Ok(self.unique(id, kind))
+    }
+
+    fn claim_id(&self, kind: SinkKind) -> Result<u64, String> {
+        Ok(self.unique(self.current()?.id, kind))
     }
 
     fn await_agreement(&self) -> Result<(), String> {
@@ -309,11 +325,13 @@ impl Lineage for StoreLineage {
             cause = history.last_of(&log).map(|one| one.cause);
         }
         Ok(match cause {
-            Some(Cause::Promotion | Cause::Switchover | Cause::Undo) => Descent::Successor,
+            Some(Cause::Promotion) => Descent::Promotion,
+            Some(Cause::Switchover) => Descent::Switchover,
+            Some(Cause::Undo) => Descent::Undo,
             _ if self.is_restored_elsewhere => Descent::Copy,
             Some(Cause::TakeOver) => Descent::Copy,
-            Some(Cause::Restore) => Descent::Successor,
-            Some(Cause::Start | Cause::EmptyStart) | None => Descent::First,
+            Some(Cause::Restore) => Descent::InPlace,
+            Some(Cause::Start | Cause::EmptyStart) | None => Descent::Start,
         })
     }
 

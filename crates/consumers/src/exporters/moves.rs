@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use skep_exporter::handover::{Leaving, Need, Survey};
 use skep_exporter::limits::JOIN_TIMEOUT;
-use skep_protocol::{PartitionId, Position};
+use skep_protocol::PartitionId;
 
 use super::{Exporters, Seen};
 
@@ -44,12 +44,14 @@ impl Exporters {
         let stopped = Vec::from_iter(running.seen.extract_if(.., |one| stops(one.partition)));
         drop(running);
         for seen in stopped {
+            if let Err(error) = seen.status.store() {
+                tracing::warn!(%error, exporter = seen.id, "an exporter may repeat its latest work");
+            }
             seen.status.close();
-            seen.contest.forget(&seen.contested);
         }
     }
 
-    /// Why a learner must not be promoted yet, asked on its broker: it has yet to store the position
+    /// Why a learner must not be promoted yet, asked on its broker: it has yet to store the checkpoint
     /// of an exporter, and as leader would begin with the first record. Asking hastens that.
     pub fn join_obstacle(&self, partition: PartitionId) -> Option<String> {
         let all = self.log_readers(partition).into_iter();
@@ -81,15 +83,14 @@ impl Exporters {
 
 impl Seen {
     fn join_obstacle(&self) -> Option<String> {
-        if self.status.durable().position > Position(0) {
+        if self.status.checkpoint().is_settled {
             return None;
         }
         let id = &self.id;
-        let position = match Survey::of(id, &*self.others).position() {
+        match Survey::of(id, &*self.others).position() {
             Ok(position) => position?,
             Err(reason) => return Some(unanswered(id, &reason)),
         };
-        self.status.hear(position);
         self.feed.look();
         Some(format!(
             "the new replica is storing the position of the exporter '{id}'. If this lasts, see its broker's log"

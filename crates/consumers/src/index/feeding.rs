@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use skep_engine::Inventory;
 use skep_exporter::thread::export_until_failure;
 use skep_exporter::{
-    Election, ExportError, Exported, Exporter, Filter, Mark, PositionFile, Progress, Source, Worker,
+    Election, ExportError, Exported, Exporter, Mark, PositionFile, Progress, Source, Worker,
 };
 use skep_index::given::{NotGiven, OtherIndexes};
 use skep_index::{Index, IndexWriter, Settings, given};
@@ -224,13 +224,7 @@ impl Feeding {
             inbox: self.inbox.clone(),
             begin,
         };
-        let mut worker = Worker::new(
-            source,
-            Box::new(exporter),
-            Filter::default(),
-            FLUSH_INTERVAL,
-        )?;
-        worker.disable_counts();
+        let mut worker = Worker::local(source, Box::new(exporter), FLUSH_INTERVAL)?;
         self.shown.set(Some((index.clone(), worker.status())));
         self.shown.set_failure(None);
         let fed = export_until_failure(&mut worker, &self.backlog.feed);

@@ -3,7 +3,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 
-use skep_exporter::{Gap, Orders, Phase, Progress};
+use skep_exporter::{Gap, Orders, Phase, SinkKind};
 use skep_index::IndexError;
 use skep_index::export::{Changes, Notes, ReplicationError, Replicator, Step};
 use skep_protocol::Position;
@@ -73,16 +73,16 @@ impl Driver {
 
     /// Waits until the cluster may export. In a new timeline, the checkpoint is read again.
     fn admit(&mut self) -> Result<(), String> {
-        let timeline = self.seen.lineage.admit(true)?;
+        let timeline = self.seen.lineage.admit(SinkKind::Rows)?;
         if self
             .timeline
             .replace(timeline)
             .is_some_and(|former| former != timeline)
         {
-            self.history.forget_ownership();
             self.replicator.reopen();
         }
-        Ok(())
+        let settled = self.history.decider.borrow().settle(None);
+        settled.map_err(|error| error.to_string())
     }
 
     fn follow(&mut self, keeps_alive: bool) -> Duration {
@@ -95,8 +95,11 @@ impl Driver {
         }
         self.replicator.reopen();
         self.release();
-        if let Some(heard) = self.seen.status.heard() {
-            self.acknowledge(heard.position);
+        if !self.seen.feed.orders().leads {
+            self.history.decider.get_mut().follow();
+        }
+        if let Some((_, exported)) = self.seen.status.heard() {
+            self.acknowledge(exported);
         }
         FOLLOW_INTERVAL
     }
@@ -195,12 +198,7 @@ impl Driver {
     }
 
     fn acknowledge(&self, position: Position) {
-        let (status, position) = (&self.seen.status, position.max(Position(0)));
-        status.is_at(position);
-        status.acknowledge(Progress {
-            position,
-            ..status.durable()
-        });
+        self.seen.status.acknowledge(position.max(Position(0)));
         self.hold();
     }
 

@@ -5,13 +5,14 @@ use std::sync::{Arc, Mutex};
 
 use skep_config::{BrokerConfig, Layout};
 use skep_data_dir::{Activation, DataDir, Incarnation};
-use skep_exporter::{OtherReplica, OtherReplicas, Owner, Phase, Progress, Retained};
+use skep_exporter::{OtherReplica, OtherReplicas, Phase, Progress, Retained};
 use skep_partition::{Bookkeeping, LocalPosition};
-use skep_protocol::{Epoch, Index, PartitionId, Position, Sequence, TimelineName};
+use skep_protocol::{Epoch, FeatureLevel, Index, PartitionId, Position, Sequence, TimelineName};
 use skep_raft::Subscribers;
 
 use super::{Events, Log, PARTITION, layout, until};
-use crate::exporters::{Exporters, Seen};
+use crate::exporters::{Control, Exporters, Opened, Seen};
+use skep_protocol::node_message::NodeStatus;
 
 const FILE: [(&str, &str); 3] = [
     ("EXPORTERS_A_CLASSNAME", "JsonLinesExporter"),
@@ -89,9 +90,25 @@ impl Broker {
         };
         let others: Arc<dyn OtherReplicas> = self.peers.clone();
         self.exporters
-            .start_at(PARTITION, &self.data, subscribed, &others, begin)
+            .start_at(
+                PARTITION,
+                &self.data,
+                subscribed,
+                &others,
+                Opened {
+                    begin,
+                    level: FeatureLevel::LATEST,
+                },
+            )
             .unwrap();
         subscribers
+    }
+
+    fn status(&self) -> NodeStatus {
+        let mut status = NodeStatus::default();
+        self.exporters.upgrade("cluster");
+        self.exporters.tell(&mut status, |_| true);
+        status
     }
 
     fn seen(&self) -> Seen {
@@ -119,7 +136,7 @@ fn moving(log: &mut Log) -> ([Broker; 2], [Subscribers; 2]) {
     log.append();
     log.replicate(usize::MAX, &of_old);
     old.exports_until(1);
-    assert!(old.exporters.durable(|_| true).is_empty());
+    assert!(old.status().checkpoints.is_empty());
     let new = Broker::new(log, 1, &FILE, Some(layout(&[0], Some(1))));
     old.config.cluster.set_layout(layout(&[0], Some(1)));
     for (one, other) in [(&old, &new), (&new, &old)] {
@@ -127,7 +144,7 @@ fn moving(log: &mut Log) -> ([Broker; 2], [Subscribers; 2]) {
         one.peers.0.lock().unwrap().push(peer);
         one.exporters.set_phase(Phase::Paused, true);
     }
-    assert_eq!(old.exporters.durable(|_| true).len(), 1);
+    assert_eq!(old.status().checkpoints.len(), 1);
     log.append();
     log.replicate(1, &of_old);
 
@@ -144,6 +161,7 @@ fn moving(log: &mut Log) -> ([Broker; 2], [Subscribers; 2]) {
     new.exporters
         .begin_after(PARTITION, &applied, LocalPosition { index, term });
     assert!(new.exporters.join_obstacle(PARTITION).is_some());
+    new.exporters.hear(&old.status());
     until("joined", || {
         new.exporters.join_obstacle(PARTITION).is_none()
     });
@@ -161,9 +179,15 @@ fn replica_stays_until_a_paused_exporter_has_its_records() {
     let ([old, new], [_, of_new]) = moving(&mut log);
     let obstacle = old.exporters.leave_obstacle(PARTITION).unwrap();
     assert!(obstacle.contains("resume exporting"), "{obstacle}");
-    old.exporters.control("a", false, None);
+    old.exporters.control("a", Control::default());
     assert_eq!(old.exporters.leave_obstacle(PARTITION), None);
-    old.exporters.control("a", true, None);
+    old.exporters.control(
+        "a",
+        Control {
+            is_enabled: true,
+            ..Control::default()
+        },
+    );
 
     new.exporters.set_phase(Phase::Exporting, true);
     until("free", || old.exporters.leave_obstacle(PARTITION).is_none());
@@ -191,28 +215,6 @@ fn stopped_partition_is_not_listed_and_starts_again() {
         assert_eq!(Arc::strong_count(&status), 1, "a thread still runs");
         assert_eq!(broker.lines(), position);
     }
-}
-
-#[test]
-fn added_partition_waits_for_the_count_in_the_sink() {
-    let mut log = Log::new();
-    let broker = Broker::new(&log, 0, &FILE, None);
-    broker.start(&mut log);
-    let lineage = broker.seen().lineage;
-    let check = |partition_count| {
-        let owner = Owner {
-            timeline: 1,
-            partition_count,
-            heartbeat: 0,
-        };
-        owner.check_partition(PartitionId(2), &*lineage, "foreign")
-    };
-    assert_eq!(check(1), Err("foreign".to_owned()));
-    let cluster = &broker.config.cluster;
-    cluster.set_layout(Layout::clone(&cluster.layout()).with_partitions(2));
-    assert!(check(1).unwrap_err().starts_with("waiting"));
-    assert_eq!(check(lineage.partition_count()), Ok(()));
-    broker.exporters.stop();
 }
 
 #[test]

@@ -20,7 +20,7 @@ use skep_protocol::{Position, TimelineName};
 use tracing::warn;
 
 use crate::limits::{UNSYNCED_BYTES, WRITE_BYTES};
-use crate::{ExportError, Exported, Exporter, Mark, SinkPosition};
+use crate::{ExportError, Exported, Exporter, Mark, SinkKind, SinkPosition};
 use series::FileName;
 use tail::{Found, Tail};
 
@@ -318,6 +318,10 @@ impl Exporter for FileExporter {
             self.write()?;
         }
         Ok(())
+    }
+
+    fn kind(&self) -> SinkKind {
+        SinkKind::Files
     }
 
     fn last_record(&self) -> Result<Option<SinkPosition>, ExportError> {

@@ -1,6 +1,6 @@
 //! Sinks that keep their position, catch-up from the log archive, and replay.
 
-mod inheritance;
+mod checkpoint;
 mod status;
 
 use std::sync::{Arc, Barrier, Mutex};
@@ -70,6 +70,22 @@ struct Stored {
 #[derive(Clone, Default)]
 struct Sink(Arc<Mutex<Stored>>);
 
+impl Sink {
+    fn position(&self) -> Option<SinkPosition> {
+        self.0.lock().unwrap().position
+    }
+}
+
+/// Makes a worker that of a cluster which has had the sink since the first record.
+fn has_had_sink(worker: &Worker) {
+    let checkpoint = Checkpoint {
+        start: Some(Position(0)),
+        tenure: Tenure::Current,
+        ..Checkpoint::default()
+    };
+    worker.status().hear(&checkpoint, false);
+}
+
 impl Exporter for Sink {
     fn open(&mut self, _: Option<Mark>) -> Result<(), ExportError> {
         Ok(())
@@ -92,11 +108,18 @@ impl Exporter for Sink {
     fn acknowledged(&mut self, _: Mark) -> Result<(), ExportError> {
         Ok(())
     }
-    fn keeps_position(&self) -> bool {
-        true
+    fn kind(&self) -> SinkKind {
+        SinkKind::Records
     }
-    fn sink_position(&self) -> Option<SinkPosition> {
-        self.0.lock().unwrap().position
+    fn state(&self) -> SinkState {
+        let claim = self.position().map(|at| Claim {
+            timeline: Some(at.timeline),
+            position: at.position,
+            complete: at.position,
+            time: at.time,
+            ..Claim::default()
+        });
+        SinkState { claim, owner: None }
     }
     fn set_position(&mut self, position: SinkPosition) {
         self.0.lock().unwrap().position = Some(position);
@@ -154,7 +177,8 @@ fn with_sink(
         Duration::ZERO,
     )
     .unwrap();
-    worker.set_lineage(Arc::new(archive)).unwrap();
+    worker.set_lineage(Arc::new(archive), None);
+    has_had_sink(&worker);
     (worker, sink)
 }
 
@@ -173,7 +197,7 @@ fn export_continues_at_the_position_of_the_sink() {
         let (mut worker, sink) = with_sink(&place, &log, archive, (timeline, position, 1_000));
         worker.open().unwrap();
         drain(&mut worker, &log).unwrap();
-        let found = sink.sink_position().unwrap();
+        let found = sink.position().unwrap();
         assert_eq!((found.timeline, found.position.0), (7, 10));
         let stored = std::mem::take(&mut *sink.0.lock().unwrap());
         assert_eq!(stored.records, Vec::from_iter(first..=10));
@@ -192,7 +216,7 @@ fn a_paused_exporter_keeps_its_heartbeat() {
     for phase in [Phase::Paused, Phase::SoftPaused] {
         let before = sink.0.lock().unwrap().position.take();
         worker.flush(phase).unwrap();
-        assert_eq!(sink.sink_position(), before);
+        assert_eq!(sink.position(), before);
         assert!(worker.flush_in(phase).is_some());
     }
 }
@@ -219,7 +243,7 @@ fn another_history_under_the_same_name_hides_no_records() {
         drain(&mut worker, &log).unwrap();
         let stored = sink.0.lock().unwrap();
         assert!(stored.has_diverged);
-        assert_eq!(stored.records, [7, 8, 9, 10, 11]);
+        assert_eq!(stored.records, Vec::from_iter(1..=11));
     }
 }
 
@@ -237,12 +261,12 @@ fn the_log_is_released_only_if_it_is_archived_or_gaps_are_allowed() {
         let (archive, feed) = (Arc::new(archive), Arc::new(Feed::new(log.end())));
         feed.control(is_enabled, None);
         let mut worker = place.worker(&log, NOTHING);
-        worker.set_lineage(archive.clone()).unwrap();
+        worker.set_lineage(archive.clone(), None);
         let status = worker.status();
         let policy = Policy {
             log_bytes: Some(0),
             allows_gaps,
-            keeps_position: false,
+            is_shared: false,
         };
         Monitor::new(
             Box::new(log.clone()),
@@ -270,7 +294,7 @@ fn a_replay_begins_a_series_survives_restarts_and_reports_gaps() {
     archive.0.remove(3);
     let start = || {
         let mut worker = place.worker(&log, NOTHING);
-        worker.set_lineage(Arc::new(archive.clone())).unwrap();
+        worker.set_lineage(Arc::new(archive.clone()), None);
         worker.open().unwrap();
         drain(&mut worker, &log).unwrap();
         worker.replay(Some(Replay { id: 1, from: 2 })).unwrap();
@@ -323,7 +347,7 @@ fn monitor(
     let policy = Policy {
         log_bytes: Some(0),
         allows_gaps,
-        keeps_position: true,
+        is_shared: true,
     };
     Monitor::new(Box::new(log.clone()), watched, Arc::new(archive), policy).check()
 }
@@ -335,7 +359,7 @@ fn allowed_gaps_release_what_the_archive_cannot_confirm() {
         let (place, log, mut archive) = written();
         archive.0.remove(missing);
         let mut worker = place.worker(&log, NOTHING);
-        worker.set_lineage(Arc::new(archive.clone())).unwrap();
+        worker.set_lineage(Arc::new(archive.clone()), None);
         let watched = (Arc::new(Feed::new(log.end())), worker.status());
         let checked = monitor(&log, watched.clone(), archive.clone(), false);
         assert_eq!(checked.is_err(), missing == 0);
@@ -348,56 +372,6 @@ fn allowed_gaps_release_what_the_archive_cannot_confirm() {
         assert_eq!(worker.status().gaps(), [lost]);
         assert_eq!(place.positions().len(), 8);
     }
-}
-
-#[test]
-fn gaps_are_stored_merged_and_bounded() {
-    let (place, log, archive) = written();
-    let path = place.directory.path().join("1.file.gaps");
-    let start = || {
-        let status = Arc::new(Status::new(NOTHING));
-        status.keep_gaps_in(path.clone());
-        status
-    };
-    let status = start();
-    for found in [gap(20, 21), gap(3, 5), gap(3, 9), gap(3, 4)] {
-        status.add_gap(found);
-    }
-    assert_eq!(status.lost(), 9);
-    let mut golden = *include_bytes!("../../../../testdata/golden/export-gaps-v1.bin");
-    assert_eq!(start().listed_gaps(), status.listed_gaps());
-    std::fs::write(
-        &path,
-        include_bytes!("../../../../testdata/golden/export-gaps-v2.bin"),
-    )
-    .unwrap();
-    let listed = |gap| ListedGap {
-        gap,
-        id: 1000,
-        replay: 5,
-    };
-    assert_eq!(start().listed_gaps(), [listed(gap(3, 9))]);
-    std::fs::write(&path, golden).unwrap();
-    let status = start();
-    assert_eq!(status.gaps(), [gap(3, 9), gap(20, 21)]);
-
-    let heard = Vec::from_iter((10..50).map(|at| gap(10 * at, 10 * at + 1)));
-    for one in heard.iter().rev() {
-        status.hear_gap(ListedGap::unpack(listed(*one).pack()));
-    }
-    assert_eq!(status.lost(), 0);
-    monitor(
-        &log,
-        (Arc::new(Feed::new(log.end())), status),
-        archive,
-        false,
-    )
-    .unwrap();
-    assert_eq!(start().gaps(), heard[heard.len() - limits::GAPS_SHOWN..]);
-
-    golden[12] ^= 1;
-    std::fs::write(&path, golden).unwrap();
-    assert_eq!(start().gaps(), []);
 }
 
 #[test]
@@ -430,7 +404,7 @@ fn new_records_follow_a_cancelled_or_replaced_replay() {
         worker.export_piece(log.end()).unwrap();
         worker.replay(next).unwrap();
         assert_eq!(sink.0.lock().unwrap().is_replaying, next.is_some());
-        assert_eq!(sink.sink_position().unwrap().position, Position(6));
+        assert_eq!(sink.position().unwrap().position, Position(6));
         drain(&mut worker, &log).unwrap();
         assert_eq!(sink.0.lock().unwrap().records, expected);
         assert_eq!(worker.status().replay().unwrap().is_done(), next.is_some());
@@ -478,7 +452,7 @@ fn disabling_releases_the_log_while_the_sink_hangs() {
 fn a_leader_that_is_replaced_while_its_sink_hangs_follows_afterwards() {
     let (log, records) = while_hanging(|log, feed, status| {
         feed.set_leads(false);
-        status.hear(log.progress());
+        status.hear(&Checkpoint::at(log.progress()), true);
     });
     assert_eq!(records, [7, 8], "only the call in flight is completed");
     assert_eq!(log.released(), log.end());
@@ -503,11 +477,12 @@ fn an_unverified_position_does_not_shorten_a_gap() {
     let mut worker =
         Worker::new(source, Box::new(sink), Filter::default(), Duration::ZERO).unwrap();
     let (archive, feed) = (Arc::new(archive), Arc::new(Feed::new(log.end())));
-    worker.set_lineage(archive.clone()).unwrap();
+    worker.set_lineage(archive.clone(), None);
+    has_had_sink(&worker);
     let policy = Policy {
         log_bytes: Some(0),
         allows_gaps: true,
-        keeps_position: false,
+        is_shared: false,
     };
     let mut monitor = Monitor::new(
         Box::new(log.clone()),

@@ -43,7 +43,13 @@ fn a_later_gap_is_listed_with_a_new_id_and_its_replay() {
     assert_eq!((before.gap, before.replay), (gap(3, 4), 0));
     status.set_replay(REPLAY);
     status.add_gap(gap(3, 4));
-    status.hear_gap(before);
+    status.hear(
+        &Checkpoint {
+            gaps: vec![before],
+            ..Checkpoint::default()
+        },
+        false,
+    );
     let again = status.listed_gaps()[0];
     assert!(again.id > before.id && again.replay == 5, "{again:?}");
 }
@@ -53,23 +59,23 @@ fn rows_count_as_archived_up_to_a_gap_also_after_a_restart() {
     let (place, _, mut archive) = written();
     archive.0.remove(3);
     let start = || {
-        let status = Arc::new(Status::new(NOTHING));
-        status.committed(Position(11), 1_000);
         let path = place.directory.path().join("position");
-        let backlog = RowBacklog::open(&path, status.clone(), Arc::new(archive.clone()));
-        (backlog.unwrap(), status)
-    };
-    let at = |position| Progress {
-        position: Position(position),
-        ..NOTHING
+        let status = Arc::new(Status::of_rows(&path, NOTHING).unwrap());
+        status.upgrade();
+        status.committed(Position(11), 1_000);
+        (
+            RowBacklog::new(status.clone(), Arc::new(archive.clone())),
+            status,
+        )
     };
     let (mut backlog, status) = start();
     backlog.check(true).unwrap();
     assert_eq!(status.archived(), Position::NONE, "a backfill");
-    status.acknowledge(at(8));
+    status.acknowledge(Position(8));
     backlog.check(false).unwrap();
     assert_eq!(status.archived(), Position::NONE);
     status.set_replay(REPLAY);
+    status.store().unwrap();
     backlog.check(true).unwrap();
     assert_eq!(status.archived(), Position(10));
 
@@ -77,7 +83,7 @@ fn rows_count_as_archived_up_to_a_gap_also_after_a_restart() {
     assert_eq!(status.replay(), Some(REPLAY));
     backlog.check(true).unwrap();
     assert_eq!(status.archived(), Position(10));
-    status.acknowledge(at(2));
+    status.acknowledge(Position(2));
     assert_eq!(status.archived(), Position::NONE, "the sink has gone back");
     assert!(backlog.check(true).unwrap_err().contains("gap"));
     backlog.check(true).unwrap();

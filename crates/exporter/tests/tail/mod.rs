@@ -79,7 +79,9 @@ fn a_returning_leader_continues_its_series() {
     run(&place, &[2, 2], Phase::SoftPaused);
     let log = log(&[2, 2, 2]);
     let mut worker = place.worker(&log, NOTHING);
-    worker.status().hear(log.progress());
+    worker
+        .status()
+        .hear(&skep_exporter::Checkpoint::at(log.progress()), true);
     worker.adopt().unwrap();
     log.batch(1);
     worker.open().unwrap();

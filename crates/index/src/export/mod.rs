@@ -12,7 +12,7 @@ use skep_query::Entity;
 pub(crate) use changes::Coverage;
 pub use changes::{Changes, Cursor, Since};
 pub use hold::Hold;
-pub use replicator::{Ancestry, History, Notes, ReplicationError, Replicator, Step};
+pub use replicator::{History, Notes, ReplicationError, Replicator, Step};
 pub use sink::{Checkpoint, Deletion, Resync, RowBatch, RowSink, SinkError};
 pub use skep_exporter::{Epochs, Owner};
 pub use table::{Cell, RowRef, RowTable};

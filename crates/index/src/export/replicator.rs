@@ -1,9 +1,9 @@
-//! Decides what a sink gets next.
+//! Sends a sink what it lacks.
 //!
-//! **Invariant**: the decision follows from the sink's checkpoint and the index alone, so the
+//! **Invariant**: each step follows from the sink's checkpoint and the index alone, so the
 //! export can be interrupted after any transaction.
 
-use skep_exporter::Election;
+use skep_exporter::{Available, Claim, Content, Decision, Election, Resume, SinkState};
 use skep_protocol::{PartitionId, Position};
 
 use super::pass::Pass;
@@ -15,40 +15,21 @@ pub trait History {
     /// The name of the cluster, and the id of the present timeline.
     fn present(&self) -> Result<(String, String), String>;
 
-    /// How a checkpoint of this cluster relates to the present. Fails if the sink follows a later
-    /// timeline, or another history whose heartbeat has not stopped.
-    fn relate(&self, checkpoint: &Checkpoint, heartbeat: i64) -> Result<Ancestry, String>;
+    /// Where the export continues, by [`skep_exporter::decide`].
+    fn decide(&self, sink: &SinkState, available: Available) -> Result<Decision, String>;
 
     /// The number of partitions of the cluster.
     fn partition_count(&self) -> u32 {
         1
     }
 
-    /// The latest election, as of the last [`History::relate`].
+    /// The latest election, as of the last [`History::decide`].
     fn election(&self) -> Option<Election> {
         None
     }
 
-    /// Whether the partition takes back a sink that it has lost to a copy.
-    fn reclaims(&self, _checkpoint: &Checkpoint, _heartbeat: i64) -> Result<bool, String> {
-        Ok(false)
-    }
-
-    /// Fails if the owner of partition 1 is another cluster, or an original that still exports.
-    fn check_owner(&self, _owner: Owner) -> Result<(), String> {
-        Ok(())
-    }
-}
-
-/// How the content of a sink relates to the present.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ancestry {
-    /// The present continues it.
-    Ancestor,
-    /// They agree up to this position.
-    Branch(Position),
-    /// Nothing is known.
-    Unknown,
+    /// Notes that the sink has a checkpoint of the present timeline.
+    fn has_written(&self) {}
 }
 
 /// Why a step has failed. It can be repeated.
@@ -115,6 +96,8 @@ pub struct Replicator {
     stored: Option<Checkpoint>,
     /// The heartbeat that was read with it.
     heartbeat: i64,
+    /// The owner of partition 1, unless the checkpoint was of the present timeline.
+    owner: Option<Owner>,
     /// The changes that the sink still needs.
     needed: Option<Since>,
     notes: Notes,
@@ -129,6 +112,7 @@ impl Replicator {
             is_open: false,
             stored: None,
             heartbeat: 0,
+            owner: None,
             needed: None,
             notes: Notes::default(),
         }
@@ -188,49 +172,72 @@ impl Replicator {
     pub fn keep_alive(&mut self, history: &dyn History) -> Result<(), ReplicationError> {
         let (cluster, timeline) = history.present().map_err(ReplicationError::History)?;
         self.reopen();
-        self.read()?;
+        self.read(&timeline)?;
         let is_own = |one: &Checkpoint| one.cluster == cluster && one.timeline == timeline;
         let Some(mut next) = self.stored.clone().filter(is_own) else {
             return Ok(());
         };
-        let ancestry = history.relate(&next, self.heartbeat);
-        if ancestry.map_err(ReplicationError::History)? != Ancestry::Ancestor {
+        let available = Available {
+            after: Position(0),
+            end: next.position,
+            has_archive: false,
+        };
+        let decision = history.decide(&self.state(&cluster)?.0, available);
+        let Decision::Continue(Resume {
+            content: Content::Prefix,
+            ..
+        }) = decision.map_err(ReplicationError::History)?
+        else {
             return Ok(());
-        }
+        };
         next.epochs = next.epochs.written_by(history.election());
-        self.commit(next, &RowBatch::default())
+        self.commit(next, &RowBatch::default())?;
+        history.has_written();
+        Ok(())
     }
 
-    fn read(&mut self) -> Result<(), SinkError> {
+    fn read(&mut self, timeline: &str) -> Result<(), SinkError> {
         // In this order, so that a newer leader's heartbeat never goes with an older checkpoint.
         self.heartbeat = self
             .sink
             .owner(self.partition)?
             .map_or(0, |one| one.heartbeat);
         self.stored = self.sink.open()?;
+        self.owner = match &self.stored {
+            Some(stored) if stored.timeline == timeline => None,
+            _ => self.sink.owner(PartitionId(1))?,
+        };
         Ok(())
     }
 
-    fn open(&mut self, history: &dyn History, timeline: &str) -> Result<(), ReplicationError> {
-        self.read()?;
-        let reclaims = self
-            .stored
-            .as_ref()
-            .map_or(Ok(false), |one| history.reclaims(one, self.heartbeat));
-        // Partition 1 decides, so that a larger cluster takes none that the owner lacks.
-        if self
-            .stored
-            .as_ref()
-            .is_none_or(|one| one.timeline != timeline)
-            && !reclaims.map_err(ReplicationError::History)?
-            && let Some(owner) = self.sink.owner(PartitionId(1))?
-        {
-            history
-                .check_owner(owner)
-                .map_err(ReplicationError::History)?;
+    /// What the sink shows, and the pass that would continue it.
+    fn state(&self, cluster: &str) -> Result<(SinkState, Option<Pass>), ReplicationError> {
+        let owner = self.owner;
+        let Some(stored) = &self.stored else {
+            return Ok((SinkState { claim: None, owner }, None));
+        };
+        if stored.cluster != cluster {
+            return Err(ReplicationError::OtherCluster(stored.cluster.clone()));
         }
-        self.is_open = true;
-        Ok(())
+        let pass = stored.pass.as_deref().map(Pass::decode);
+        let pass = pass
+            .map(|pass| pass.ok_or(ReplicationError::UnknownPass))
+            .transpose()?;
+        let id = |text: &str| u64::from_str_radix(text, 16).ok();
+        let earlier = stored
+            .earlier
+            .iter()
+            .filter_map(|one| Some((id(&one.0)?, one.1)));
+        let claim = Some(Claim {
+            timeline: id(&stored.timeline),
+            position: stored.position,
+            complete: pass.map_or(stored.position, |pass| pass.floor),
+            time: 0,
+            earlier: earlier.collect(),
+            epochs: stored.epochs.clone(),
+            heartbeat: self.heartbeat,
+        });
+        Ok((SinkState { claim, owner }, pass))
     }
 
     fn advance(
@@ -241,31 +248,44 @@ impl Replicator {
     ) -> Result<Step, ReplicationError> {
         let (cluster, timeline) = history.present().map_err(ReplicationError::History)?;
         if !self.is_open {
-            self.open(history, &timeline)?;
+            self.read(&timeline)?;
+            self.is_open = true;
         }
         let (position, complete_after) = (changes.position(), changes.complete_after());
-        let (mut pass, mut resync, reached) = self.plan(&cluster, position, history)?;
-        self.needed = Some(pass.since);
-        if position < reached {
-            return Ok(Step::Behind);
-        }
-        if complete_after > pass.floor {
-            if !accepts_gap {
-                return Ok(Step::Missing {
-                    after: pass.floor,
-                    at_least: complete_after.max(reached),
-                });
+        let available = Available {
+            after: complete_after,
+            end: position,
+            has_archive: !accepts_gap,
+        };
+        let (state, pass) = self.state(&cluster)?;
+        let decision = history
+            .decide(&state, available)
+            .map_err(ReplicationError::History)?;
+        let resume = match decision {
+            Decision::Continue(resume) | Decision::Rewind(resume) | Decision::Gap(_, resume) => {
+                resume
             }
-            // Noted before the commit, whose answer may be lost.
-            self.notes.gap = Some((pass.floor.next(), complete_after));
-            resync = resync.or(Some(Resync::Gap));
-            pass = Pass::full(pass.since.deletions, position, true);
-            pass.floor = complete_after;
+            Decision::Refuse(refusal) => {
+                return Err(ReplicationError::History(refusal.to_string()));
+            }
+        };
+        let (mut pass, mut resync, reached) = self.plan(pass, resume, position);
+        self.needed = Some(pass.since);
+        match decision {
+            _ if position < reached => return Ok(Step::Behind),
+            Decision::Rewind(Resume { after, .. }) => {
+                let at_least = complete_after.max(reached);
+                return Ok(Step::Missing { after, at_least });
+            }
+            Decision::Gap(gap, _) => {
+                // Noted before the commit, whose answer may be lost.
+                self.notes.gap = Some((gap.first, gap.last));
+                resync = resync.or(Some(Resync::Gap));
+                pass = Pass::full(pass.since.deletions, position, true);
+            }
+            _ => {}
         }
-        if resync == Some(Resync::Unrelated) {
-            // Rows of undone work may stay, and deletions may be missing.
-            self.notes.gap = Some((Position(1), position.max(Position(1))));
-        }
+        pass.floor = resume.after;
         self.notes.resync = resync.or(self.notes.resync);
         let (mut batch, cursor) = changes.portion(self.partition, pass.since, pass.cursor)?;
         batch.resync = resync;
@@ -292,6 +312,7 @@ impl Replicator {
         if resync.is_some() || self.stored.as_ref() != Some(&next) {
             self.commit(next, &batch)?;
         }
+        history.has_written();
         self.needed = Some(rest.unwrap_or(Pass::delta(position, position)).since);
         Ok(rest.map_or(Step::Done, |_| Step::More))
     }
@@ -299,37 +320,25 @@ impl Replicator {
     /// The pass to continue or to begin, and the position that the index must have reached.
     fn plan(
         &self,
-        cluster: &str,
+        pass: Option<Pass>,
+        resume: Resume,
         position: Position,
-        history: &dyn History,
-    ) -> Result<(Pass, Option<Resync>, Position), ReplicationError> {
-        let Some(stored) = &self.stored else {
-            return Ok((Pass::full(position, position, false), None, position));
-        };
-        if stored.cluster != cluster {
-            return Err(ReplicationError::OtherCluster(stored.cluster.clone()));
+    ) -> (Pass, Option<Resync>, Position) {
+        let reached = self.stored.as_ref().map_or(position, |one| one.position);
+        let pass = pass.unwrap_or(Pass::delta(reached, position));
+        match resume.content {
+            Content::Empty => (Pass::full(position, position, false), None, position),
+            Content::Prefix => (pass, None, reached),
+            Content::Branched(at) => {
+                let again = Pass::full(pass.since.deletions.min(at), position, true);
+                (again, Some(Resync::Branch(at)), at)
+            }
+            // Earlier deletions are not sent: a purge would take rows that came after it.
+            Content::Unrelated => {
+                let again = Pass::full(position, position, true);
+                (again, Some(Resync::Unrelated), position)
+            }
         }
-        let pass = match &stored.pass {
-            Some(text) => Pass::decode(text).ok_or(ReplicationError::UnknownPass)?,
-            None => Pass::delta(stored.position, position),
-        };
-        Ok(
-            match history
-                .relate(stored, self.heartbeat)
-                .map_err(ReplicationError::History)?
-            {
-                Ancestry::Ancestor => (pass, None, stored.position),
-                Ancestry::Branch(at) => {
-                    let again = Pass::full(pass.since.deletions.min(at), position, true);
-                    (again, Some(Resync::Branch(at)), at)
-                }
-                // Earlier deletions are not sent: a purge would take rows that came after it.
-                Ancestry::Unknown => {
-                    let again = Pass::full(position, position, true);
-                    (again, Some(Resync::Unrelated), position)
-                }
-            },
-        )
     }
 
     fn commit(&mut self, next: Checkpoint, batch: &RowBatch) -> Result<(), ReplicationError> {

@@ -5,6 +5,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use proptest::prelude::*;
+use skep_exporter::{
+    Available, Decision, Descent, Relation, SinkKind, SinkState, Tenure, Timelines,
+};
 use skep_protocol::{BatchHeader, CheckpointId, Epoch, PartitionId, Position, Sequence};
 use skep_query::{Entity, ProcessInstanceColumn as Instance, SearchRequest, TombstoneColumn};
 
@@ -84,21 +87,39 @@ struct World {
 
 impl History for World {
     fn present(&self) -> Result<(String, String), String> {
-        Ok(("ours".to_owned(), self.earlier.len().to_string()))
+        Ok(("ours".to_owned(), format!("{:x}", self.earlier.len())))
     }
 
-    fn relate(&self, checkpoint: &Checkpoint, _: i64) -> Result<Ancestry, String> {
-        let Some(log) = self
-            .earlier
-            .get(checkpoint.timeline.parse::<usize>().unwrap())
-        else {
-            return Ok(Ancestry::Ancestor);
+    fn decide(&self, sink: &SinkState, available: Available) -> Result<Decision, String> {
+        let mut timelines = Timelines {
+            descent: Descent::Switchover,
+            ..Timelines::default()
         };
-        let common = log.iter().zip(&self.log).take_while(|(a, b)| a == b);
-        Ok(match Position(common.count() as i64) {
-            at if at < checkpoint.position => Ancestry::Branch(at),
-            _ => Ancestry::Ancestor,
-        })
+        if let Some(claim) = &sink.claim
+            && let Some(log) = self.earlier.get(claim.timeline.unwrap() as usize)
+        {
+            let common = log.iter().zip(&self.log).take_while(|(a, b)| a == b);
+            let at = Position(common.count() as i64);
+            if at < claim.position {
+                timelines.claim = Relation::Branched(at);
+            }
+        }
+        let checkpoint = skep_exporter::Checkpoint {
+            tenure: Tenure::Current,
+            ..Default::default()
+        };
+        let history = skep_exporter::History {
+            kind: SinkKind::Rows,
+            partition: PartitionId(1),
+            may_be_added: false,
+            beginning: Position(0),
+            timeline: self.earlier.len() as u64,
+            epochs: None,
+            available,
+            timelines,
+            observed: Default::default(),
+        };
+        Ok(skep_exporter::decide(&checkpoint, sink, &history))
     }
 }
 

@@ -34,7 +34,7 @@ fn failed_item_is_repeated_whole_with_its_sequence() {
         assert!(exporter.flush().is_err());
         server.state().refusal = None;
         let mut next = open(&server.url, "");
-        assert_eq!(next.sink_position(), None);
+        assert_eq!(next.state().claim, None);
         export(&mut next, 1, &variables(1)).unwrap();
         export(&mut next, 2, &variables(3)).unwrap();
         assert_eq!(counters(&server), [1, 2, 3, 4]);

@@ -124,7 +124,7 @@ fn export(exporter: &mut SearchExporter, first: i64, records: &[Record]) -> Resu
 
 fn reopen(exporter: &mut SearchExporter) -> Option<i64> {
     exporter.open(None).unwrap();
-    exporter.sink_position().map(|at| at.position.0)
+    exporter.state().claim.map(|at| at.complete.0)
 }
 
 #[track_caller]

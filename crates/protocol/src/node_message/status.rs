@@ -78,6 +78,7 @@ impl NodeStatus {
             replicas,
             addresses,
             exporters,
+            checkpoints: Vec::new(),
             message_partitions,
             features,
             site,

@@ -2,7 +2,7 @@
 
 use prost::Message;
 
-use super::{ExporterStatus, NodeStatus, ReplicaRole, ReplicaStatus, SiteRole};
+use super::{ExporterCheckpoint, ExporterStatus, NodeStatus, ReplicaRole, ReplicaStatus, SiteRole};
 use crate::{
     DecodeError, Epoch, FeatureLevel, FeatureStatus, Index, PartitionId, Position, Sequence,
 };
@@ -27,6 +27,20 @@ struct TaggedStatus {
     levels: Option<TaggedLevels>,
     #[prost(uint32, tag = "9")]
     site: u32,
+    #[prost(message, repeated, tag = "10")]
+    checkpoints: Vec<TaggedCheckpoint>,
+}
+
+#[derive(Message)]
+struct TaggedCheckpoint {
+    #[prost(uint32, tag = "1")]
+    partition: u32,
+    #[prost(string, tag = "2")]
+    id: String,
+    #[prost(bool, tag = "3")]
+    is_leader: bool,
+    #[prost(string, tag = "4")]
+    document: String,
 }
 
 #[derive(Message)]
@@ -81,6 +95,12 @@ pub(super) fn encode(status: &NodeStatus) -> Vec<u8> {
         sequence: it.sequence.0,
         position: it.position.0,
     });
+    let checkpoints = status.checkpoints.iter().map(|it| TaggedCheckpoint {
+        partition: it.partition.0,
+        id: it.exporter.clone(),
+        is_leader: it.is_leader,
+        document: it.document.clone(),
+    });
     let tagged = TaggedStatus {
         host: status.host.clone(),
         port: status.port.into(),
@@ -96,6 +116,7 @@ pub(super) fn encode(status: &NodeStatus) -> Vec<u8> {
             is_new: it.is_new,
         }),
         site: status.site as u32,
+        checkpoints: checkpoints.collect(),
     };
     tagged.encode_to_vec()
 }
@@ -121,6 +142,12 @@ pub(super) fn decode(bytes: &[u8]) -> Result<NodeStatus, DecodeError> {
         sequence: Sequence(it.sequence),
         position: Position(it.position),
     });
+    let checkpoints = tagged.checkpoints.into_iter().map(|it| ExporterCheckpoint {
+        partition: PartitionId(it.partition),
+        exporter: it.id,
+        is_leader: it.is_leader,
+        document: it.document,
+    });
     Ok(NodeStatus {
         host: tagged.host,
         port: u16::try_from(tagged.port).map_err(|error| DecodeError::invalid("port", error))?,
@@ -128,6 +155,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<NodeStatus, DecodeError> {
         replicas: replicas.collect(),
         addresses: tagged.addresses,
         exporters: exporters.collect(),
+        checkpoints: checkpoints.collect(),
         message_partitions: tagged.message_partitions,
         features: tagged.levels.map(|it| FeatureStatus {
             supported: FeatureLevel(it.supported),

@@ -66,6 +66,7 @@ fn messages() -> Vec<NodeMessage> {
                 sequence: Sequence(9),
                 position: Position(1234),
             }],
+            checkpoints: Vec::new(),
             message_partitions: 0,
             features: None,
             site: SiteRole::Primary,

@@ -128,6 +128,11 @@ impl OwnedStore {
         }
     }
 
+    /// Whether this cluster has learnt that a standby has replaced it. It does not ask the store.
+    pub fn is_superseded(&self) -> bool {
+        self.superseded.get().is_some()
+    }
+
     /// Whether clients may belong to another cluster with the same data.
     pub fn is_contested(&self) -> bool {
         matches!(self.standing(), Standing::Asking | Standing::Isolated)

@@ -6,6 +6,8 @@ use std::net::TcpListener;
 use std::time::Instant;
 
 use serde_json::{Value, json};
+use skep_exporter::{Checkpoint, Gap, ListedGap, Progress, Status};
+use skep_protocol::Position;
 
 use super::eventually;
 use crate::commits::gateway_of;
@@ -14,14 +16,36 @@ use crate::common::restorable::files_below;
 use crate::common::{PAUSE, Place, Running, SKEP, TIMEOUT, orders, request};
 
 const LIST: &str = "/actuator/exporters";
-const GAPS: &str = "partitions/1.file.gaps";
+
 const CLASS: &str = "ZEEBE_BROKER_EXPORTERS_FILE_CLASSNAME";
 const DIRECTORY: &str = "ZEEBE_BROKER_EXPORTERS_FILE_ARGS_DIRECTORY";
 
+/// The checkpoint of a stopped broker's exporter.
+fn checkpoint(place: &Place) -> Status {
+    let path = place.data().join("partitions/1.file.exported");
+    Status::of_rows(&path, Progress::default()).unwrap()
+}
+
 /// Stores the gaps 3 to 9 and 20 to 21, whose ids are their first positions.
 pub fn write_gaps(place: &Place) {
-    let gaps = include_bytes!("../../../../../testdata/golden/export-gaps-v1.bin");
-    std::fs::write(place.data().join(GAPS), gaps).unwrap();
+    let gaps = [(3, 9), (20, 21)].map(|(first, last)| ListedGap {
+        gap: Gap {
+            first: Position(first),
+            last: Position(last),
+        },
+        id: first.cast_unsigned(),
+        replay: 0,
+        is_acknowledged: false,
+    });
+    let status = checkpoint(place);
+    status.hear(
+        &Checkpoint {
+            gaps: gaps.into(),
+            ..Checkpoint::default()
+        },
+        false,
+    );
+    status.store().unwrap();
 }
 
 /// Waits until this many gaps are unacknowledged and acknowledged.
@@ -112,7 +136,10 @@ fn disable_needs_no_quorum_and_reaches_stopped_brokers() {
     let expect = |status, (found, text): (u16, String)| (found == status).then_some(()).ok_or(text);
     eventually(|| expect(202, front.ask("POST", &format!("{LIST}/file/enable"), "")));
     await_gaps(&front, [2, 0]);
-    await_json(first, LIST, |_| first.data().join(GAPS).exists());
+    await_json(first, LIST, |_| {
+        let stored = std::fs::read(first.data().join("partitions/1.file.checkpoint"));
+        String::from_utf8_lossy(&stored.unwrap_or_default()).contains("[20,21,20,")
+    });
     let path = "/v2/exporters/file/acknowledgement";
     for (body, status) in [
         ("{}", 400),
