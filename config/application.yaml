@@ -470,6 +470,9 @@ camunda:
     console:
       # Whether the port of the REST API serves the web console, too. docs/guides/console.md explains it.
       enabled: true
+  mcp:
+    # Whether the port of the REST API serves tools for AI agents at /mcp/cluster and /mcp/processes. docs/guides/mcp.md explains it.
+    enabled: false
   security:
     authentication:
       # How clients of brokers and standalone gateways authenticate: basic, oidc or none. It is basic if only checks or initial entities are configured. docs/guides/sign-in.md explains it.

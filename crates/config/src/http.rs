@@ -26,6 +26,8 @@ pub struct RestConfig {
     pub with_management: bool,
     /// Whether the web console is served beside it.
     pub console: bool,
+    /// Whether the MCP servers are served beside it.
+    pub mcp: bool,
 }
 
 /// Settings of an HTTP server.
@@ -102,7 +104,12 @@ fn server(source: &Source, below: &str) -> Result<HttpConfig, ConfigError> {
 }
 
 pub(crate) fn rest(source: &Source) -> Result<Option<RestConfig>, ConfigError> {
+    let mcp = source.boolean("camunda.mcp.enabled")?;
     if !source.boolean("camunda.rest.enabled")? {
+        if mcp {
+            let expected = "false unless camunda.rest.enabled is true, since MCP uses the REST API";
+            return Err(source.wrong("camunda.mcp.enabled", "true", expected));
+        }
         return Ok(None);
     }
     let HttpConfig { address, tls } = server(source, "server")?;
@@ -112,6 +119,7 @@ pub(crate) fn rest(source: &Source) -> Result<Option<RestConfig>, ConfigError> {
         chosen: address.port() != REST_PORT,
         with_management: false,
         console: source.boolean("camunda.rest.console.enabled")?,
+        mcp,
     }))
 }
 

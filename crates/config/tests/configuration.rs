@@ -120,6 +120,18 @@ fn the_port_of_all_http_is_managements_unless_that_has_its_own() {
 }
 
 #[test]
+fn mcp_is_off_by_default_and_needs_the_rest_api() {
+    let mcp = |yaml| config(yaml, &[]).map(|it| it.gateway.unwrap().rest.unwrap().mcp);
+    assert!(!mcp("").unwrap());
+    assert!(mcp("camunda.mcp.enabled: true").unwrap());
+    let error = mcp("camunda: {mcp.enabled: true, rest.enabled: false}").unwrap_err();
+    assert!(
+        error.to_string().contains("camunda.rest.enabled"),
+        "{error}"
+    );
+}
+
+#[test]
 fn a_region_from_the_environment_is_enough() {
     let environment = [
         ("ZEEBE_BROKER_DATA_BACKUP_STORE", "S3"),

@@ -38,6 +38,8 @@ pub struct GatewayConfig {
     pub tenant_limits: Option<Arc<TenantLimits>>,
     /// Whether the REST API's port serves the web console.
     pub console: bool,
+    /// The MCP servers on that port; `None` if they are disabled.
+    pub mcp: Option<McpConfig>,
     /// Where documents are stored until the cluster replicates them.
     pub documents: Option<PathBuf>,
     /// Largest document to receive, in bytes.
@@ -52,6 +54,13 @@ pub struct GatewayConfig {
     pub calls: Arc<CallStats>,
     /// Where requests of operators go; without it there are none.
     pub operations: Option<Arc<dyn Operations>>,
+}
+
+/// Settings of the MCP servers.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct McpConfig {
+    /// Whether their port uses TLS, for the addresses in the OAuth metadata.
+    pub is_tls: bool,
 }
 
 /// Settings of long polling for jobs.
@@ -81,6 +90,7 @@ impl Default for GatewayConfig {
             directory: None,
             tenant_limits: None,
             console: true,
+            mcp: None,
             documents: None,
             max_document_size: 100 << 20,
             unowned_documents_need_hash: false,

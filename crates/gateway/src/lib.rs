@@ -61,7 +61,7 @@ pub use commands::clock::ClockChange;
 pub use commands::feature_gate;
 pub use commands::global_listeners::configure as configure_global_listeners;
 pub use commands::growth::scale_up;
-pub use config::{GatewayConfig, LongPollingConfig};
+pub use config::{GatewayConfig, LongPollingConfig, McpConfig};
 pub use documents::{DocumentError, document};
 pub use identity::DirectoryFeed;
 pub use identity_recovery::IdentityRecovery;

@@ -356,6 +356,19 @@ pub const POLLER_ABSENCE: Duration = Duration::from_secs(30);
 /// How often a standalone gateway reports its pollers.
 pub const POLLER_REPORT_INTERVAL: Duration = Duration::from_secs(2);
 
+/// Process tools in one page of an MCP tool list: more than a model can choose from, since some
+/// clients read only the first page.
+pub const MCP_TOOLS_PER_PAGE: usize = 200;
+
+/// Characters of a process tool's name: what the providers of models accept.
+pub const MCP_TOOL_NAME_CHARS_MAX: usize = 64;
+
+/// Characters of a process tool's description, so that one model cannot fill every caller's list.
+pub const MCP_DESCRIPTION_CHARS_MAX: usize = 8_192;
+
+/// Characters of an MCP client's input that an error message repeats.
+pub const MCP_ECHO_CHARS_MAX: usize = 100;
+
 /// Subscriptions that are shown for a message without a receiver.
 pub const NEAR_MATCHES_MAX: usize = 10;
 

@@ -140,4 +140,9 @@ pub(super) const PROPERTIES: &[Property] = &[
         "true",
         "Whether the port of the REST API serves the web console, too. docs/guides/console.md explains it.",
     ),
+    key(
+        "camunda.mcp.enabled",
+        "false",
+        "Whether the port of the REST API serves tools for AI agents at /mcp/cluster and /mcp/processes. docs/guides/mcp.md explains it.",
+    ),
 ];

@@ -31,6 +31,7 @@ mod instances;
 mod jobs;
 mod joins;
 mod live;
+mod mcp;
 mod messages;
 mod modification;
 mod multipart;
@@ -148,23 +149,14 @@ struct Served {
 
 fn router(gateway: Arc<Gateway>, queries: Arc<dyn Queries>) -> Router {
     let console = Console::of(&gateway.config, &gateway.directory);
-    let mut router = Router::new();
+    let mut router = mcp::routes(&gateway.config);
     for (place, route) in table().iter().enumerate() {
         let answer = move |State(served): State<Served>,
                            parameters: Result<RawPathParams, RawPathParamsRejection>,
                            request: Request| {
             let parameters = parameters.iter().flatten();
             let parameters = parameters.map(|(_, value)| value.to_owned()).collect();
-            serve(served, request, Some(place), move |asked, body, stream| {
-                route.run(
-                    Asked {
-                        parameters,
-                        ..asked
-                    },
-                    body,
-                    stream,
-                )
-            })
+            serve_route(served, request, place, parameters)
         };
         // The table has none of the methods that the router does not know.
         let method = MethodFilter::try_from(route.method.clone()).unwrap_or(MethodFilter::GET);
@@ -218,6 +210,9 @@ fn missing_api(path: &str) -> Option<&'static str> {
         "physical-tenants" => {
             Some("Physical tenants are not supported. Use the path without /physical-tenants/ID")
         }
+        "mcp" => Some(
+            "There is nothing at this path. With camunda.mcp.enabled, the MCP servers are /mcp/cluster and /mcp/processes",
+        ),
         "actuator" => Some(
             "There is nothing at this path. The management API has its own port, 9600 by default",
         ),
@@ -226,6 +221,22 @@ fn missing_api(path: &str) -> Option<&'static str> {
 }
 
 type Answered = BoxFuture<'static, Result<Response, Problem>>;
+
+/// Answers a request for the route at `place` in the table, with the values in its path.
+fn serve_route(
+    served: Served,
+    request: Request,
+    place: usize,
+    parameters: Vec<String>,
+) -> impl Future<Output = Response> {
+    serve(served, request, Some(place), move |asked, body, stream| {
+        let asked = Asked {
+            parameters,
+            ..asked
+        };
+        table()[place].run(asked, body, stream)
+    })
+}
 
 /// Answers a request: authenticates the client, reads the body, and calls `handler`.
 /// Requests are counted by the `place` of their route in the table.

@@ -83,6 +83,18 @@ impl Problem {
         (self.status.as_u16(), self.title, self.detail)
     }
 
+    /// The problem document, as JSON.
+    pub fn document(self) -> String {
+        let document = ProblemDocument {
+            r#type: "about:blank",
+            title: self.title,
+            status: self.status.as_u16(),
+            detail: self.detail,
+            instance: self.instance,
+        };
+        serde_json::to_string(&document).unwrap_or_default()
+    }
+
     /// Adds a header to the answer.
     #[must_use]
     pub fn with_header(mut self, name: HeaderName, value: &'static str) -> Problem {
@@ -145,17 +157,11 @@ impl From<Forbidden> for Problem {
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
-        let document = ProblemDocument {
-            r#type: "about:blank",
-            title: self.title,
-            status: self.status.as_u16(),
-            detail: self.detail,
-            instance: self.instance,
-        };
-        let body = serde_json::to_string(&document).unwrap_or_default();
+        let (status, extra) = (self.status, self.header.clone());
         let kind = HeaderValue::from_static("application/problem+json");
-        let mut response = (self.status, [(header::CONTENT_TYPE, kind)], body).into_response();
-        if let Some((name, value)) = self.header {
+        let mut response =
+            (status, [(header::CONTENT_TYPE, kind)], self.document()).into_response();
+        if let Some((name, value)) = extra {
             let value = HeaderValue::from_static(value);
             response.headers_mut().insert(name, value);
         }

@@ -19,6 +19,7 @@ mod inactive_site;
 mod job_waits;
 mod listeners;
 mod live;
+mod mcp;
 mod model;
 mod names;
 mod outside_values;

@@ -1,7 +1,7 @@
 //! Describes entities and searches for the API's description, from the tables of their fields.
 
 use serde_json::{Map, Value, json};
-use skep_query::{Entity, Field, Kind};
+use skep_query::{Entity, Kind};
 
 use crate::rest::shape::Schemas;
 
@@ -26,8 +26,9 @@ fn named(schemas: &mut Schemas, name: String, schema: Value) -> Value {
     reference
 }
 
-fn value(field: &Field) -> Value {
-    match field.kind {
+/// A value of a field.
+pub fn value(kind: Kind) -> Value {
+    match kind {
         Kind::Key => json!({"type": "string", "pattern": "^-?[0-9]+$"}),
         Kind::Number => json!({"type": "integer"}),
         Kind::Flag => json!({"type": "boolean"}),
@@ -44,7 +45,7 @@ pub fn entity(schemas: &mut Schemas, of: Entity) -> Value {
     let fields = of.schema().fields.iter().filter(|field| field.answered);
     let mut properties = Map::new();
     for field in fields {
-        let mut schema = value(field);
+        let mut schema = value(field.kind);
         if field.nullable {
             schema = json!({"anyOf": [schema, {"type": "null"}]});
         }
