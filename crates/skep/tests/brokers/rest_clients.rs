@@ -136,6 +136,19 @@ fn python_client_works_in_two_tenants() {
 }
 
 #[test]
+#[ignore = "needs the Python client of MCP, which ./test installs"]
+fn mcp_client_uses_every_tool_within_its_rights() {
+    let mut place = Place::without_store(2);
+    crate::search_access::with_checks(&mut place);
+    place.set("CAMUNDA_MCP_ENABLED", "true");
+    passes(place, |place, programs| {
+        let mut command = place.command(&tool("mcp-venv/bin/python"));
+        command.arg(programs.join("python_mcp.py"));
+        command
+    });
+}
+
+#[test]
 #[ignore = "needs @camunda8/orchestration-cluster-api, which ./test installs"]
 fn typescript_client_spends_its_first_day() {
     spends_its_first_day(|place, programs| node(place, programs, "typescript_first_day.mjs"));
