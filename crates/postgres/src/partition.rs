@@ -12,7 +12,8 @@ use crate::connection::{Connection, Parameter, SCHEMA_LOCK};
 use crate::error::Error;
 use crate::limits::STATEMENT_ROWS_MAX;
 use crate::migrations;
-use crate::tables::{TABLES, Table};
+use crate::set_aside::SetAside;
+use crate::tables::{Shelf, TABLES, Table};
 
 /// A partition in the database. All methods need a transaction.
 #[derive(Clone, Copy)]
@@ -93,45 +94,67 @@ impl Partition<'_> {
         self.db.execute(sql, &values).map(drop)
     }
 
-    /// Marks the rows that may be wrong.
-    pub fn mark(self, resync: Resync) -> Result<(), Error> {
+    /// Marks the rows whose positions are of another history.
+    pub fn mark_positions(self, resync: Resync) -> Result<(), Error> {
+        let change = match resync {
+            Resync::Gap => return Ok(()),
+            Resync::Branch(branch) => {
+                format!("resync_mark = 'ABANDONED' WHERE position > {branch}")
+            }
+            Resync::Unrelated => "position = 0 WHERE position <> 0".to_owned(),
+        };
+        TABLES
+            .iter()
+            .try_for_each(|table| self.update(table, &change))
+    }
+
+    /// Marks the rows that may have changed unnoticed.
+    pub fn mark_unfinished(self) -> Result<(), Error> {
         for table in &*TABLES {
-            let update = format!("UPDATE {} SET", table.name);
-            let by_position = match resync {
-                Resync::Gap => None,
-                Resync::Branch(Position(branch)) => Some(format!(
-                    "{update} resync_mark = 'ABANDONED' WHERE position > {branch}"
-                )),
-                Resync::Unrelated => Some(format!("{update} position = 0 WHERE position <> 0")),
-            };
-            let by_state = table.unfinished().map(|rows| {
-                format!("{update} resync_mark = 'UNCONFIRMED' WHERE resync_mark IS NULL AND {rows}")
-            });
-            self.in_portions(table, by_position.into_iter().chain(by_state).collect())?;
+            if let Some(rows) = table.unfinished() {
+                let change =
+                    format!("resync_mark = 'UNCONFIRMED' WHERE resync_mark IS NULL AND {rows}");
+                self.update(table, &change)?;
+            }
         }
         Ok(())
     }
 
+    fn update(self, table: &Table, change: &str) -> Result<(), Error> {
+        let sql = format!(
+            "UPDATE {} SET {change} AND {}",
+            table.name,
+            self.portion(table)
+        );
+        self.in_portions(table, Shelf::Live, &[sql])
+    }
+
     /// Resolves the marks that no row has replaced.
-    pub fn sweep(self) -> Result<(), Error> {
+    pub fn sweep(self, aside: Option<SetAside>) -> Result<(), Error> {
+        aside.map(SetAside::keep_marked).transpose()?;
         for table in &*TABLES {
-            let name = &table.name;
+            let (name, portion) = (&table.name, self.portion(table));
             let mut statements = vec![format!(
-                "DELETE FROM {name} WHERE resync_mark = 'ABANDONED'"
+                "DELETE FROM {name} WHERE resync_mark = 'ABANDONED' AND {portion}"
             )];
             if table.unfinished().is_some() {
                 statements.push(format!(
                     "UPDATE {name} SET state = 'UNKNOWN', resync_mark = NULL \
-                     WHERE resync_mark = 'UNCONFIRMED'"
+                     WHERE resync_mark = 'UNCONFIRMED' AND {portion}"
                 ));
             }
-            self.in_portions(table, statements)?;
+            self.in_portions(table, Shelf::Live, &statements)?;
         }
-        Ok(())
+        aside.map_or(Ok(()), SetAside::forget_empty)
     }
 
-    /// Applies users' deletions.
-    pub fn delete(self, deletions: &[Deletion]) -> Result<(), Error> {
+    /// Applies users' deletions in the history of `present`.
+    pub fn delete(
+        self,
+        deletions: &[Deletion],
+        aside: Option<SetAside>,
+        present: &Checkpoint,
+    ) -> Result<(), Error> {
         let (mut instances, mut evaluations, mut purge) = (Vec::new(), Vec::new(), None);
         for deletion in deletions {
             match *deletion {
@@ -140,32 +163,42 @@ impl Partition<'_> {
                 Deletion::Before(position) => purge = purge.max(Some(position.0)),
             }
         }
-        while !self.delete_instances(&instances)? {}
-        if !evaluations.is_empty() {
-            let table = Table::of(Entity::DecisionInstance);
-            let condition = "decision_evaluation_key = ANY($1)";
-            while !self.delete_some(table, condition, (&evaluations, Type::INT8_ARRAY))? {}
+        for shelf in std::iter::once(Shelf::Live).chain(aside.map(|_| Shelf::SetAside)) {
+            while !self.delete_instances(shelf, "true", &instances)? {}
+            if !evaluations.is_empty() {
+                let table = Table::of(Entity::DecisionInstance);
+                let condition = "decision_evaluation_key = ANY($1)";
+                let keys: [Parameter; 1] = [(&evaluations, Type::INT8_ARRAY)];
+                while !self.delete_some(table, shelf, condition, &keys)? {}
+            }
         }
         if let Some(purge) = purge {
             for table in &*TABLES {
-                let sql = format!("DELETE FROM {} WHERE position < {purge}", table.name);
-                self.in_portions(table, vec![sql])?;
+                let (name, portion) = (&table.name, self.portion(table));
+                let sql = format!("DELETE FROM {name} WHERE position < {purge} AND {portion}");
+                self.in_portions(table, Shelf::Live, &[sql])?;
             }
+            aside.map(|aside| aside.purge(purge, present)).transpose()?;
         }
         Ok(())
     }
 
-    /// Deletes a portion of the rows of process instances; `true` if none are left. The instances
-    /// go last, so that retention finds the rest again.
-    pub fn delete_instances(self, keys: &[i64]) -> Result<bool, Error> {
+    /// Deletes a portion of the rows of process instances that meet a condition; `true` if none are
+    /// left. The instances go last, so that retention finds the rest again.
+    pub fn delete_instances(
+        self,
+        shelf: Shelf,
+        condition: &str,
+        keys: &[i64],
+    ) -> Result<bool, Error> {
         if keys.is_empty() {
             return Ok(true);
         }
         let mut tables = Vec::from_iter(TABLES.iter().filter(|table| table.has_instance()));
         tables.sort_by_key(|table| table.entity == Entity::ProcessInstance);
+        let condition = format!("process_instance_key = ANY($1) AND {condition}");
         for table in tables {
-            let condition = "process_instance_key = ANY($1)";
-            if !self.delete_some(table, condition, (&keys, Type::INT8_ARRAY))? {
+            if !self.delete_some(table, shelf, &condition, &[(&keys, Type::INT8_ARRAY)])? {
                 return Ok(false);
             }
         }
@@ -176,24 +209,37 @@ impl Partition<'_> {
     pub fn delete_some(
         self,
         table: &Table,
+        shelf: Shelf,
         condition: &str,
-        value: Parameter,
+        values: &[Parameter],
     ) -> Result<bool, Error> {
-        let (name, key, id) = (&table.name, table.key(), self.id);
-        let sql = format!(
+        let (name, key, id) = (table.on(shelf), table.key(), self.id);
+        let mut sql = format!(
             "DELETE FROM {name} WHERE partition_id = {id} AND {key} = ANY(ARRAY(SELECT {key} \
              FROM {name} WHERE partition_id = {id} AND {condition} LIMIT {STATEMENT_ROWS_MAX}))"
         );
-        Ok(self.db.execute(&sql, &[value])? < STATEMENT_ROWS_MAX)
+        // Several sets may have the same key.
+        if shelf == Shelf::SetAside {
+            sql += &format!(" AND {condition}");
+        }
+        Ok(self.db.execute(&sql, values)? < STATEMENT_ROWS_MAX)
     }
 
-    /// Runs statements that end in a condition on all rows, one range of keys after the other. An
-    /// index for these rare statements would slow down every write.
-    fn in_portions(self, table: &Table, statements: Vec<String>) -> Result<(), Error> {
-        if statements.is_empty() {
-            return Ok(());
-        }
-        let (name, key, id) = (&table.name, table.key(), self.id);
+    /// The condition for the rows of one portion of [`Partition::in_portions`].
+    pub fn portion(self, table: &Table) -> String {
+        let (key, id) = (table.key(), self.id);
+        format!("partition_id = {id} AND {key} > $1 AND {key} <= $2")
+    }
+
+    /// Runs statements for one range of a shelf's keys after the other. An index for these rare
+    /// statements would slow down every write.
+    pub fn in_portions(
+        self,
+        table: &Table,
+        shelf: Shelf,
+        statements: &[String],
+    ) -> Result<(), Error> {
+        let (name, key, id) = (table.on(shelf), table.key(), self.id);
         let (mut after, end) = (i64::MIN, i64::MAX);
         let end = if table.has_instance() && table.entity != Entity::DecisionInstance {
             let partition = PartitionId(id.cast_unsigned());
@@ -202,9 +248,8 @@ impl Partition<'_> {
         } else {
             end
         };
-        let range = format!("{key} > $1 AND {key} <= $2");
         let next = format!(
-            "SELECT max({key}) FROM (SELECT {key} FROM {name} WHERE {range} \
+            "SELECT max({key}) FROM (SELECT {key} FROM {name} WHERE {key} > $1 AND {key} <= $2 \
              ORDER BY {key} LIMIT {STATEMENT_ROWS_MAX}) portion"
         );
         loop {
@@ -214,10 +259,9 @@ impl Partition<'_> {
             let Some(last) = last else {
                 return Ok(());
             };
-            for statement in &statements {
-                let sql = format!("{statement} AND partition_id = {id} AND {range}");
+            for statement in statements {
                 self.db
-                    .execute(&sql, &[(&after, Type::INT8), (&last, Type::INT8)])?;
+                    .execute(statement, &[(&after, Type::INT8), (&last, Type::INT8)])?;
             }
             after = last;
         }

@@ -5,7 +5,7 @@
 use std::time::Instant;
 
 use skep_config::postgres::PostgresConfig;
-use skep_index::export::{Checkpoint, Owner, RowBatch, RowSink, SinkError};
+use skep_index::export::{Checkpoint, Owner, Resync, RowBatch, RowSink, SinkError};
 use skep_protocol::PartitionId;
 use tokio_postgres::types::Type;
 
@@ -15,6 +15,7 @@ use crate::limits::HEARTBEAT;
 use crate::migrations;
 use crate::partition::Partition;
 use crate::retention::Retention;
+use crate::set_aside::SetAside;
 use crate::upsert::{Loss, Upsert};
 
 /// Holds the rows of one partition in PostgreSQL. Its calls block, so it needs a thread that runs
@@ -104,7 +105,13 @@ impl RowSink for PostgresSink {
         let mut attempt = |isolates| {
             self.link.transaction(|partition| {
                 partition.lock_at(expected)?;
-                let losses = apply(partition, batch, isolates)?;
+                let aside = SetAside::of(partition)?;
+                resynchronize(partition, aside, batch.resync, Change { expected, next })?;
+                partition.delete(&batch.deletions, aside, next)?;
+                let losses = write(partition, aside, batch, isolates)?;
+                if batch.sweeps {
+                    partition.sweep(aside)?;
+                }
                 // Late, because it locks the whole schema.
                 if expected.is_none() {
                     partition.claim(&next.cluster)?;
@@ -155,13 +162,47 @@ impl RowSink for PostgresSink {
     }
 }
 
-fn apply(partition: Partition, batch: &RowBatch, isolates: bool) -> Result<Vec<Loss>, Error> {
-    if let Some(resync) = batch.resync {
-        partition.mark(resync)?;
+/// The checkpoints before and after a transaction.
+#[derive(Clone, Copy)]
+struct Change<'a> {
+    expected: Option<&'a Checkpoint>,
+    next: &'a Checkpoint,
+}
+
+/// Exchanges the rows of the history that the database leaves for those of the one that it follows.
+fn resynchronize(
+    partition: Partition,
+    aside: Option<SetAside>,
+    resync: Option<Resync>,
+    Change { expected, next }: Change,
+) -> Result<(), Error> {
+    if let Some(resync) = resync.filter(|resync| *resync != Resync::Gap) {
+        let aside = aside.ok_or_else(|| SetAside::missing(partition))?;
+        aside.keep(expected, resync)?;
+        partition.mark_positions(resync)?;
     }
-    partition.delete(&batch.deletions)?;
+    // The undo of a restore that has written no records needs no resynchronization.
+    if let Some(aside) = aside
+        && (resync.is_some() || expected.is_some_and(|one| one.timeline != next.timeline))
+    {
+        aside.bring_back(next)?;
+        aside.forget_empty()?;
+    }
+    resync.map_or(Ok(()), |_| partition.mark_unfinished())
+}
+
+fn write(
+    partition: Partition,
+    aside: Option<SetAside>,
+    batch: &RowBatch,
+    isolates: bool,
+) -> Result<Vec<Loss>, Error> {
+    let replaced = aside.map(SetAside::for_replaced).transpose()?.flatten();
     let mut losses = Vec::new();
     for source in batch.tables.iter().filter(|table| table.rows().len() > 0) {
+        if let Some((aside, set)) = aside.zip(replaced) {
+            aside.keep_replaced(set, source)?;
+        }
         let rows = Vec::from_iter(source.rows());
         let mut upsert = Upsert {
             db: partition.db,
@@ -175,9 +216,6 @@ fn apply(partition: Partition, batch: &RowBatch, isolates: bool) -> Result<Vec<L
         } else {
             upsert.all(&rows)?;
         }
-    }
-    if batch.sweeps {
-        partition.sweep()?;
     }
     Ok(losses)
 }

@@ -34,6 +34,13 @@ pub struct Table {
     pub columns: Vec<TableColumn>,
 }
 
+/// Where the rows of an entity are.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Shelf {
+    Live,
+    SetAside,
+}
+
 /// The column of a field.
 pub struct TableColumn {
     pub name: String,
@@ -66,6 +73,21 @@ impl Table {
     pub fn of(entity: Entity) -> &'static Table {
         let table = TABLES.iter().find(|table| table.entity == entity);
         table.expect("batches have only exported entities")
+    }
+
+    /// The name of the table that has its rows on a shelf.
+    pub fn on(&self, shelf: Shelf) -> String {
+        match shelf {
+            Shelf::Live => self.name.clone(),
+            Shelf::SetAside => format!("set_aside_{}", self.name),
+        }
+    }
+
+    /// The columns that both shelves have.
+    pub fn stored_columns(&self) -> Vec<&str> {
+        let own = self.columns.iter().map(|column| &*column.name);
+        own.chain(["position", "partition_id", "is_reduced"])
+            .collect()
     }
 
     /// The column that identifies a row within its partition.

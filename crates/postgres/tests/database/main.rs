@@ -5,3 +5,4 @@
 mod connections;
 mod harness;
 mod rows;
+mod set_aside;

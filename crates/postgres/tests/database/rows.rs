@@ -171,6 +171,10 @@ fn resynchronization_and_deletions_stay_in_the_partition() {
     );
     commit(sink, batch([decision(1, 90), decision(2, 10)]));
 
+    // These rows are of a history that does not return.
+    let mut abandoned = at(100);
+    abandoned.epochs = abandoned.epochs.until(Position(0));
+    sink.commit(Some(&at(100)), &abandoned, &batch([])).unwrap();
     let resync = Some(Resync::Branch(Position(50)));
     commit(
         sink,
