@@ -18,7 +18,7 @@ use crate::limits::{OMITTED_FIELDS_MAX, REQUEST_BYTES_MIN, STRICT_INDICES_MAX};
 use crate::server::{Answer, Cause, Server};
 use crate::{lookup, reduction};
 
-const BULK: &str = "_bulk?filter_path=errors,items.create.status,items.create.error.type,items.create.error.reason";
+const BULK: &str = "_bulk?filter_path=errors,items.create._index,items.create.status,items.create.error.type,items.create.error.reason";
 
 #[derive(Deserialize)]
 struct Outcome {
@@ -35,6 +35,8 @@ struct Status {
     status: u16,
     #[serde(default)]
     error: Cause,
+    #[serde(rename = "_index")]
+    index: Option<String>,
 }
 
 /// A document in a request.
@@ -64,12 +66,14 @@ impl BulkWriter {
         }
     }
 
-    /// Stores all documents, whose JSON is in `buffer`.
+    /// Stores all documents, whose JSON is in `buffer`. Those that an ingest pipeline has neither
+    /// dropped nor diverted go to `present`.
     pub fn store(
         &mut self,
         server: &mut Server,
         buffer: &[u8],
         documents: Vec<Document>,
+        present: &mut Vec<Document>,
     ) -> Result<()> {
         if self.unknown.len() > STRICT_INDICES_MAX {
             self.unknown.clear();
@@ -91,7 +95,7 @@ impl BulkWriter {
                 }
                 again
             } else {
-                self.settle(server, &answer, sent)?
+                self.settle(server, &answer, sent, present)?
             };
             again
                 .into_iter()
@@ -157,6 +161,7 @@ impl BulkWriter {
         server: &mut Server,
         answer: &Answer,
         sent: Vec<Sent>,
+        present: &mut Vec<Document>,
     ) -> Result<Vec<Document>> {
         let Outcome { items } = answer.json()?;
         if items.len() != sent.len() {
@@ -166,12 +171,22 @@ impl BulkWriter {
         for (
             mut sent,
             Item {
-                create: Status { status, error },
+                create:
+                    Status {
+                        status,
+                        error,
+                        index,
+                    },
             },
         ) in sent.into_iter().zip(items)
         {
             match status {
-                200..300 => self.reduced += u64::from(sent.is_lossy),
+                200..300 => {
+                    self.reduced += u64::from(sent.is_lossy);
+                    if status == 201 && index.is_none_or(|index| *index == *sent.document.index) {
+                        present.push(sent.document);
+                    }
+                }
                 409 => conflicts.push(sent.document),
                 _ if failure.is_some() => {}
                 400 if is_of_content(&error) => {
@@ -189,7 +204,7 @@ impl BulkWriter {
             }
         }
         failure.map_or(Ok(()), Err)?;
-        for mut document in lookup::missing(server, conflicts)? {
+        for mut document in lookup::missing(server, conflicts, present)? {
             document.id_form = match document.id_form {
                 IdForm::Plain => IdForm::Timeline,
                 IdForm::Timeline => IdForm::Fingerprint,

@@ -8,6 +8,7 @@ use skep_protocol::{Intent, PartitionId};
 
 /// A sequence is the partition id, shifted by this many bits, plus a counter.
 pub(crate) const COUNTER_BITS: u32 = 51;
+pub(crate) const COUNTER_MAX: i64 = (1 << COUNTER_BITS) - 1;
 
 /// The forms of `_id`. A record gets the next one if a different record has its id.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

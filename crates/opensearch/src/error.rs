@@ -27,6 +27,11 @@ pub enum SearchError {
         "another broker has changed the exporter's position, or it was deleted; the exporter reads it again"
     )]
     Conflict,
+    /// A verification has not found all documents.
+    #[error(
+        "the server lacks records after position {0} that it had stored, for example after a restore of a snapshot; the exporter repeats them from the log archive, or reports a gap"
+    )]
+    Lost(i64),
     /// The indices belong to another cluster.
     #[error(
         "the indices belong to the cluster '{owner}'. Choose another index.prefix, or delete the index {index} if that cluster no longer exports"

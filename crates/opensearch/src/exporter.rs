@@ -1,6 +1,7 @@
 //! The exporter of one partition: collects the selected records until a flush.
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use jiff::Timestamp;
 use skep_exporter::{
@@ -47,6 +48,13 @@ impl SearchExporter {
             buffer: Vec::new(),
             documents: Vec::new(),
             indices: vec![None; 256],
+        }
+    }
+
+    /// Makes the next flush verify the contents of the sink, as one does periodically.
+    pub fn verify_at_next_flush(&mut self) {
+        if let Some(session) = &mut self.session {
+            session.verification_due = Instant::now();
         }
     }
 

@@ -4,13 +4,17 @@
 //! - Documents are only created, never replaced, and a repeated record is not stored again.
 //! - No two records of a value type have the same `sequence`.
 //! - The stored position never passes a selected record that has no document.
+//! - The reported position is verified against the indices, which may be older than it.
 //!
 //! **Absent on purpose**: reading the log, and retries with back-off, which `skep-exporter` does.
 
 mod bulk;
+mod census;
 mod document;
 mod error;
+mod expiry;
 mod exporter;
+mod ledger;
 mod limits;
 mod lookup;
 mod position;
@@ -20,6 +24,7 @@ mod selection;
 mod server;
 mod session;
 mod templates;
+mod verification;
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -61,13 +66,20 @@ impl SearchSink {
         SearchExporter::new(self.clone(), partition)
     }
 
-    /// Installs the policy and the templates once, and again if the sink may have been emptied.
+    /// Installs the policy and the templates once, and again if they are missing or the sink may
+    /// have been emptied.
     fn prepare(&self, server: &mut Server, is_new: bool) -> Result<(), SearchError> {
         let mut is_prepared = self
             .is_prepared
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        if is_new || !*is_prepared {
+        if is_new
+            || !*is_prepared
+            || templates::are_missing(server, &self.config, self.version)?
+            || retention::is_missing(server, &self.config)?
+        {
+            // A failure halfway must not hide the rest.
+            *is_prepared = false;
             retention::apply(server, &self.config)?;
             if self.config.creates_templates {
                 templates::install(server, &self.config, self.version)?;

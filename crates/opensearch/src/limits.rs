@@ -37,3 +37,24 @@ pub const STRICT_INDICES_MAX: usize = 256;
 
 /// Earlier timelines in a sink's position, which every flush writes. The oldest always stays.
 pub const EARLIER_TIMELINES_MAX: usize = 16;
+
+/// Runs of a value type that stay apart. Normally they are its newest indices, and one more run has
+/// all older ones.
+pub const RECENT_RUNS: usize = 3;
+
+/// Runs of a value type, each of which costs a request and 250 bytes of the position document.
+pub const RUNS_MAX: usize = 32;
+const _: () = assert!(RUNS_MAX > RECENT_RUNS);
+
+/// The least time between two verifications of a partition's documents.
+pub const VERIFICATION_PAUSE: Duration = Duration::from_secs(30);
+
+/// The pause is at least this many times as long as the last verification, so that a large or slow
+/// server spends 1 % of the time on it.
+pub const VERIFICATION_PAUSE_FACTOR: u32 = 100;
+
+/// Retention may delete the newest indices of an idle partition at this age, a week.
+pub const IDLE_EXPIRY_MS: i64 = 7 * 86_400_000;
+
+/// Retention by query may delete the beginning of the oldest index at this age, a day.
+pub const PARTIAL_EXPIRY_MS: i64 = 86_400_000;

@@ -7,13 +7,13 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use skep_protocol::PartitionId;
 
-use crate::document::{Document, IdForm};
+use crate::document::{COUNTER_MAX, Document, IdForm};
 use crate::error::{Result, SearchError};
 use crate::limits::{LOOKUP_RECORDS_MAX, SEARCH_HITS_MAX};
 use crate::server::{Cause, Server};
 
 const SEARCH: &str = "_search?allow_partial_search_results=false";
-const MULTI_GET: &str = "_mget?_source_includes=timestamp,key,intent,timelineId&filter_path=docs.found,docs._source,docs.error.type,docs.error.reason";
+const MULTI_GET: &str = "_mget?_source_includes=sequence,timestamp,key,intent,timelineId&filter_path=docs.found,docs._source,docs.error.type,docs.error.reason";
 
 /// The identifying fields of a stored record.
 #[derive(Default, Deserialize)]
@@ -123,8 +123,13 @@ pub(crate) fn missing_in_all_timelines(
     Ok(documents)
 }
 
-/// Those of the documents that are not stored under any of their ids.
-pub(crate) fn missing(server: &mut Server, mut documents: Vec<Document>) -> Result<Vec<Document>> {
+/// Those of the documents that are not stored under any of their ids. The others go to `present`
+/// with the counter that they have, if any.
+pub(crate) fn missing(
+    server: &mut Server,
+    documents: Vec<Document>,
+    present: &mut Vec<Document>,
+) -> Result<Vec<Document>> {
     let mut stored = Vec::new();
     for part in documents.chunks(LOOKUP_RECORDS_MAX) {
         let mut body = br#"{"docs":["#.to_vec();
@@ -153,11 +158,21 @@ pub(crate) fn missing(server: &mut Server, mut documents: Vec<Document>) -> Resu
                 entries
                     .iter()
                     .filter_map(|entry| entry.source.as_ref())
-                    .any(|header| header.is_of(document)),
+                    .find(|header| header.is_of(document))
+                    .map(|header| header.sequence & COUNTER_MAX),
             );
         }
     }
-    let mut stored = stored.into_iter();
-    documents.retain(|_| stored.next() == Some(false));
-    Ok(documents)
+    let mut missing = Vec::new();
+    for (document, counter) in documents.into_iter().zip(stored) {
+        match counter {
+            None => missing.push(document),
+            Some(0) => {}
+            Some(counter) => present.push(Document {
+                counter,
+                ..document
+            }),
+        }
+    }
+    Ok(missing)
 }

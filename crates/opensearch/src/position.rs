@@ -10,14 +10,18 @@ use skep_exporter::Owner;
 use skep_protocol::PartitionId;
 
 use crate::error::{Result, SearchError};
+use crate::ledger::Ledger;
 use crate::limits::EARLIER_TIMELINES_MAX;
 use crate::server::Server;
 
 const FORMAT: &str = "skep-search-position";
 const VERSION: u32 = 1;
 
+/// The position of the newest record, if the position document does not know that record.
+pub(crate) const UNKNOWN_POSITION: i64 = i64::MAX;
+
 /// What the sink stores about a partition.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct State {
     pub cluster: String,
@@ -36,10 +40,16 @@ pub(crate) struct State {
     pub counters: BTreeMap<String, i64>,
     /// Position, fingerprint and counter of the records whose bulk may be incomplete.
     pub reserved: Vec<(i64, u32, i64)>,
+    /// The counters that have documents. Earlier releases ignore it, and drop it when they write.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ledger: Option<Ledger>,
+    /// The position that `exported` had before a loss lowered it, until it is there again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repeats_until: Option<i64>,
 }
 
 /// The log from which the records came.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Origin {
     pub epochs: Vec<i64>,
@@ -79,8 +89,17 @@ impl State {
         })
     }
 
+    /// Goes back to the position after which records are lost.
+    pub fn lower(&mut self, to: i64) {
+        if let Some((_, position, time)) = self.exported.as_mut().filter(|at| at.1 > to) {
+            self.repeats_until = self.repeats_until.max(Some(*position));
+            (*position, *time) = (to.max(0), 0);
+        }
+    }
+
     /// Moves the position, and remembers a timeline that it leaves.
     pub fn advance(&mut self, next: (u64, i64, i64)) {
+        self.repeats_until.take_if(|until| *until <= next.1);
         if let Some((left, ..)) = self.exported.replace(next).filter(|at| at.0 != next.0) {
             self.earlier.retain(|id| *id != next.0);
             self.earlier.insert(0, left);

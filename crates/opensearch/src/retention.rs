@@ -26,6 +26,30 @@ pub(crate) fn apply(server: &mut Server, config: &SearchConfig) -> Result<()> {
     }
 }
 
+/// Whether the server lacks the policy that the exporter manages.
+pub(crate) fn is_missing(server: &mut Server, config: &SearchConfig) -> Result<bool> {
+    let retention = &config.retention;
+    let path = match config.product {
+        SearchProduct::Elasticsearch => format!("_ilm/policy/{}", retention.policy),
+        SearchProduct::OpenSearch => ism_path(retention),
+    };
+    Ok(retention.is_enabled && retention.is_managed && server.get(&path)?.status == 404)
+}
+
+/// The age at which the policy deletes an index, if it is enabled.
+pub(crate) fn age_ms(retention: &SearchRetention) -> Option<i64> {
+    let age = retention.is_enabled.then_some(&retention.minimum_age)?;
+    let (number, unit) = age.split_at(age.find(|c: char| !c.is_ascii_digit())?);
+    let unit = match unit {
+        "d" => 86_400_000,
+        "h" => 3_600_000,
+        "m" => 60_000,
+        "s" => 1_000,
+        _ => 1,
+    };
+    number.parse::<i64>().ok()?.checked_mul(unit)
+}
+
 /// Whether there is no policy that this user can have installed.
 const fn is_absent(answer: &Answer) -> bool {
     matches!(answer.status, 400..=405)

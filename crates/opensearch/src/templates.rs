@@ -31,7 +31,39 @@ const ADVICE: &str = "If another template overlaps, change index.templatePriorit
 
 /// The value type as it appears in names.
 pub(crate) fn name_of(value_type: ValueType) -> String {
-    value_type.name().to_lowercase().replace('_', "-")
+    in_names(value_type.name())
+}
+
+fn in_names(value_type: &str) -> String {
+    value_type.to_lowercase().replace('_', "-")
+}
+
+/// The beginning of the names of a value type's indices.
+pub(crate) fn stem(prefix: &str, value_type: &str) -> String {
+    format!("{prefix}_{}_", in_names(value_type))
+}
+
+/// Whether the server lacks a template, as after a restore without the global state.
+pub(crate) fn are_missing(
+    server: &mut Server,
+    config: &SearchConfig,
+    version: &str,
+) -> Result<bool> {
+    if !config.creates_templates {
+        return Ok(false);
+    }
+    let prefix = &config.prefix;
+    let path = format!("_index_template/{prefix}_*_{version}?filter_path=index_templates.name");
+    let answer = server.get(&path)?;
+    if answer.status != 200 {
+        return Ok(answer.status == 404);
+    }
+    let found: Value = answer.json()?;
+    let found = found["index_templates"].as_array().into_iter().flatten();
+    Ok(config.filter.value_types.iter().any(|value_type| {
+        let name = format!("{}{version}", stem(prefix, value_type.name()));
+        !found.clone().any(|template| template["name"] == name)
+    }))
 }
 
 /// Creates or replaces the templates of the selected value types.

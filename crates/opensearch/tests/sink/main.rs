@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod arguments;
+mod contents;
 mod faults;
 mod opensearch;
 mod retention;

@@ -16,6 +16,7 @@ fn real_server_stores_every_record_once() {
     blocked_index_loses_nothing(&server.indices());
     awkward_values_are_stored(&server.indices());
     templates_take_the_golden_records(&server.indices());
+    contents::are_verified(&server);
 }
 
 /// Id and counter of each variable.

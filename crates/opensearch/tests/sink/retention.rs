@@ -81,6 +81,12 @@ fn ism_policy_is_created_updated_and_detached() {
     );
     assert_eq!(body(add), json!({"policy_id": "week"}));
 
+    // A server that was restored without its global state gets the policy again.
+    let mut exporter = open(&server.url, ENABLED);
+    server.state().received.clear();
+    reopen(&mut exporter);
+    assert_eq!(body(create)["policy"], policy);
+
     policy["ism_template"][0]["index_patterns"] = json!(["zeebe-record*", "other_*"]);
     server.answer(
         read,

@@ -1,4 +1,5 @@
-//! A real OpenSearch: the one at `SKEP_OPENSEARCH_PORT`, or else a new one.
+//! A real OpenSearch: the one at `SKEP_OPENSEARCH_PORT`, or else a new one. With
+//! `SKEP_SEARCH_SERVER=elasticsearch`, it is Elasticsearch.
 
 use std::process::{Child, Command};
 use std::time::{Duration, Instant, UNIX_EPOCH};
@@ -20,7 +21,26 @@ pub struct Indices {
     prefix: String,
 }
 
+fn kind() -> String {
+    std::env::var("SKEP_SEARCH_SERVER").unwrap_or_else(|_| "opensearch".to_owned())
+}
+
+pub fn class() -> &'static str {
+    match &*kind() {
+        "elasticsearch" => crate::ELASTICSEARCH,
+        _ => crate::OPENSEARCH,
+    }
+}
+
 fn request(method: &str, url: &str, body: String) -> Result<Value, String> {
+    match send(method, url, body)? {
+        (200..300, body) => Ok(body),
+        (_, body) => Err(body.to_string()),
+    }
+}
+
+/// Returns the status and the body.
+pub fn send(method: &str, url: &str, body: String) -> Result<(u16, Value), String> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -37,11 +57,7 @@ fn request(method: &str, url: &str, body: String) -> Result<Value, String> {
         .block_on(client.fetch(request.body(body.into()).unwrap(), usize::MAX))
         .map_err(|error| error.to_string())?;
     let body: Value = serde_json::from_slice(response.body()).unwrap();
-    if response.status().is_success() {
-        Ok(body)
-    } else {
-        Err(body.to_string())
-    }
+    Ok((response.status().as_u16(), body))
 }
 
 impl Server {
@@ -56,7 +72,7 @@ impl Server {
                 env!("CARGO_MANIFEST_DIR"),
                 "/../../tests/serve-sink"
             ));
-            command.arg("opensearch").arg(directory.path()).arg(&port);
+            command.arg(kind()).arg(directory.path()).arg(&port);
             process = Some((command.spawn().unwrap(), directory));
             port
         });
@@ -104,15 +120,15 @@ impl Indices {
     }
 
     pub fn open(&self, more: &str) -> SearchExporter {
-        crate::open(&self.url, &self.arguments(more))
+        crate::open_as(class(), &self.url, &self.arguments(more)).unwrap()
     }
 
-    /// Sends a request that must succeed. `PREFIX` in the path stands for the prefix.
+    /// Sends a request that must succeed. `PREFIX` stands for the prefix.
     pub fn ask(&self, method: &str, path: &str, body: impl ToString) -> Value {
         request(
             method,
             &format!("{}/{}", self.url, path.replace("PREFIX", &self.prefix)),
-            body.to_string(),
+            body.to_string().replace("PREFIX", &self.prefix),
         )
         .unwrap()
     }
@@ -133,6 +149,7 @@ impl Drop for Indices {
         for path in [
             format!("{prefix}*?expand_wildcards=all"),
             format!("_index_template/{prefix}*"),
+            format!("_snapshot/{prefix}"),
         ] {
             let _ = request("DELETE", &format!("{url}/{path}"), String::new());
         }

@@ -22,6 +22,8 @@ pub struct State {
     pub bytes_max: Option<usize>,
     /// Index and source, by id.
     pub documents: BTreeMap<String, (String, Value)>,
+    /// The URL of a real server, which gets the requests that are not scripted.
+    pub fallback: Option<String>,
     position: Option<(u64, Value)>,
 }
 
@@ -136,6 +138,11 @@ impl State {
         {
             self.received.insert(request.to_owned(), body);
             return (*status, answer.clone());
+        }
+        if let Some(url) = &self.fallback {
+            let (method, path) = request.split_once(' ').unwrap();
+            let send = || crate::server::send(method, &format!("{url}{path}"), text.to_owned());
+            return std::thread::scope(|scope| scope.spawn(send).join().unwrap().unwrap());
         }
         let stored = |(number, source): &(u64, Value)| {
             (
