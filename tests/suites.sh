@@ -5,6 +5,7 @@
 suites="lints disks postgresql opensearch seaweedfs s3 emulators haproxy nginx promtool python go node java browser"
 # Exhaustive repetitions of what other tests try at random. The suite `releases` is left to the campaign too.
 campaign_only="role_changes_survive_a_fault_at_each_write"
+campaign_only+=" real_server_shows_losses_and_nothing_else"
 # What the default filter of .config/nextest.toml excludes.
 not_tests="write_until_killed write_with_a_limit write_the_golden_store level_2_release_"
 
@@ -66,7 +67,7 @@ obstacle_of() {
     emulators | node | browser) toolchain npm "Node.js with npm" ;;&
     browser) has chromium-headless-shell || has chromium || is_debian || missing+=(Chromium) ;;
     python) has_venv || has_apt || missing+=("Python with venv") ;;
-    java) toolchain javac "a JDK" && toolchain mvn Maven ;;
+    java | elasticsearch) toolchain javac "a JDK" && toolchain mvn Maven ;;
     haproxy) PATH=/usr/sbin:/usr/bin has haproxy || is_debian_like || missing+=(HAProxy) ;;
     nginx) PATH=/usr/sbin:/usr/bin has nginx || is_debian_like || has_conda || missing+=(nginx) ;;
     promtool) has promtool || is_debian_like || missing+=("Prometheus's promtool") ;;

@@ -171,6 +171,11 @@ fn psql(port: u16, statements: &str) -> Result<String, String> {
     Ok(text.trim_end().to_owned())
 }
 
+/// The kind of server that `SKEP_SEARCH_SERVER` names: `opensearch` or `elasticsearch`.
+fn search_server() -> String {
+    std::env::var("SKEP_SEARCH_SERVER").unwrap_or_else(|_| "opensearch".to_owned())
+}
+
 /// An OpenSearch server, and an index prefix that no other test uses.
 pub struct OpenSearch {
     pub port: u16,
@@ -187,7 +192,7 @@ impl OpenSearch {
         let mut search = OpenSearch {
             port,
             prefix: format!("t{:x}", now.as_nanos()),
-            server: (shared.is_none()).then(|| Server::new("opensearch", port, "KILL")),
+            server: (shared.is_none()).then(|| Server::new(&search_server(), port, "KILL")),
         };
         search.restart();
         search
@@ -199,7 +204,10 @@ impl OpenSearch {
 
     /// Adds the exporter `opensearch`.
     pub fn configure(&self, place: &mut Place) {
-        let class = "io.camunda.zeebe.exporter.opensearch.OpensearchExporter";
+        let class = match &*search_server() {
+            "elasticsearch" => "io.camunda.zeebe.exporter.ElasticsearchExporter",
+            _ => "io.camunda.zeebe.exporter.opensearch.OpensearchExporter",
+        };
         for (name, value) in [
             ("CLASSNAME", class),
             ("ARGS_URL", &self.url()),
