@@ -31,6 +31,7 @@ fn real_server_shows_losses_and_nothing_else() {
     own_retention_may_delete_any_index(&mut log());
     retention_by_query_trims_the_oldest_index(&mut log());
     reported_gap_is_not_found_again(&mut log());
+    repeated_records_can_be_lost_again(&mut log());
     unused_and_invisible_numbers_are_no_loss(&mut log());
     unsearchable_records_are_no_loss(&mut log());
     document_without_ledger_is_verified(&mut log());
@@ -269,6 +270,15 @@ fn retention_by_query_trims_the_oldest_index(log: &mut Log) {
     assert_eq!(log.verified(), 31);
     log.delete_variable(10);
     assert_eq!(log.verified(), 9);
+}
+
+fn repeated_records_can_be_lost_again(log: &mut Log) {
+    log.export(1..=4);
+    for lost in [1..=2, 1..=2, 1..=1] {
+        lost.for_each(|position| log.delete_variable(position));
+        assert_eq!(log.verified(), 0);
+        log.export(1..=4);
+    }
 }
 
 fn reported_gap_is_not_found_again(log: &mut Log) {
