@@ -70,7 +70,13 @@ impl Expiry {
         let end = finding.survivor().unwrap_or(&run.last);
         let mut survivors = all.iter().filter_map(Finding::survivor);
         !survivors.any(|other| other.counter < run.first.counter && other.time <= end.time)
-            && !all.iter().any(|one| self.precedes_in_index(one, start))
+            && !self.has_left_index(finding, all, start)
+            && !all.iter().any(|one| {
+                // The oldest index was lost and created again, so those before it were lost too.
+                one.run.first.counter < start.counter
+                    && one.survivor().unwrap_or(&one.run.last).period == start.period
+                    && self.has_left_index(one, all, start)
+            })
     }
 
     /// The policy goes by the creation of an index, so it may delete one that is still written.
@@ -83,17 +89,18 @@ impl Expiry {
             .is_some_and(|age| self.is_older(created, age))
     }
 
-    /// Whether a run lacks earlier documents of the index of `start`, the oldest survivor. Then that
-    /// index was lost and created again, unless old documents are deleted one by one.
-    fn precedes_in_index(&self, finding: &Finding, start: &Entry) -> bool {
+    /// Whether the beginning that a run lacks was in an index that exists. Only retention by query
+    /// explains that, and only before `start`, the oldest survivor.
+    fn has_left_index(&self, finding: &Finding, all: &[Finding], start: &Entry) -> bool {
         let run = &finding.run;
-        let is_trimmed =
-            || start.counter <= run.seen && self.is_older(start.time, PARTIAL_EXPIRY_MS);
-        run.first.counter < start.counter
-            && match finding.survivor() {
-                Some(first) => first == start && run.first.period == start.period && !is_trimmed(),
-                None => run.last.period == start.period && !run.late,
-            }
+        let Some(first) = finding.survivor() else {
+            let mut survivors = all.iter().filter_map(Finding::survivor);
+            return survivors.any(|other| other.period == run.last.period);
+        };
+        let is_trimmed = first == start
+            && first.counter <= run.seen
+            && self.is_older(first.time, PARTIAL_EXPIRY_MS);
+        first.counter > run.first.counter && first.period == run.first.period && !is_trimmed
     }
 
     /// Whether a value type that has no documents left had only some of the oldest indices. One

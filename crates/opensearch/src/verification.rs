@@ -7,7 +7,7 @@ use skep_config::SearchConfig;
 use skep_protocol::{PartitionId, ValueType};
 use tracing::{info, warn};
 
-use crate::census::{Census, Counters, Presence};
+use crate::census::{Census, Counters, Pick, Presence};
 use crate::document::COUNTER_MAX;
 use crate::error::Result;
 use crate::expiry::{Expiry, Finding};
@@ -106,14 +106,17 @@ impl Verification<'_> {
                 first: state.counters.get(value_type).map_or(1, |last| last + 1),
                 last: COUNTER_MAX,
             };
-            for mut run in self.census(value_type).runs(counters)? {
+            let mut census = self.census(value_type);
+            let Some(greatest) = census.find(counters, Pick::Last)? else {
+                continue;
+            };
+            let last = greatest.counter;
+            for mut run in census.runs(Counters { last, ..counters })? {
                 run.ordered &= has_one_history(state);
                 state.newest = state.newest.max((run.last.time, UNKNOWN_POSITION));
-                state
-                    .counters
-                    .insert(value_type.to_owned(), run.last.counter);
                 ledger.entry(value_type.to_owned()).or_default().push(run);
             }
+            state.counters.insert(value_type.to_owned(), last);
         }
         Ok(())
     }

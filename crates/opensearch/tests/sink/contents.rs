@@ -25,13 +25,13 @@ pub fn are_verified(server: &Server) {
 fn real_server_shows_losses_and_nothing_else() {
     let server = Server::start();
     let log = || Log::new(server.indices());
+    repeated_records_can_be_lost_again(&mut log());
     snapshot_with_older_positions(&mut log());
     old_indices_expire_but_holes_do_not(&mut log());
     rare_type_is_exported_again_at_most_once(&mut log());
     own_retention_may_delete_any_index(&mut log());
     retention_by_query_trims_the_oldest_index(&mut log());
     reported_gap_is_not_found_again(&mut log());
-    repeated_records_can_be_lost_again(&mut log());
     unused_and_invisible_numbers_are_no_loss(&mut log());
     unsearchable_records_are_no_loss(&mut log());
     document_without_ledger_is_verified(&mut log());

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use skep_protocol::values::Job;
 
-use crate::server::{Indices, Server};
+use crate::server::{Indices, Server, class};
 use crate::*;
 
 #[test]
@@ -218,7 +218,7 @@ fn awkward_values_are_stored(indices: &Indices) {
     assert_eq!(stored[1]["_source"]["value"]["name"], "a\0b");
     assert!(stored[2]["_source"]["value"]["value"] == large);
 
-    // The server's JSON parser refuses these under any mapping.
+    // The server's JSON parser refuses these under any mapping; Elasticsearch's takes one of them.
     let deep = format!(r#"{{"a":{}{}}}"#, "[".repeat(2000), "]".repeat(2000));
     let long_name = json!({"n".repeat(200_000): 1}).to_string();
     let long_number = format!(r#"{{"a":{}}}"#, "1".repeat(2000));
@@ -228,9 +228,10 @@ fn awkward_values_are_stored(indices: &Indices) {
         &[r#"{"a":1,"a":2}"#, &deep, &long_name, &long_number].map(job),
     )
     .unwrap();
+    let reduced = if class() == ELASTICSEARCH { 3 } else { 4 };
     assert_eq!(
         (exporter.take_skipped(), indices.hits("-job").len()),
-        (4, 9)
+        (reduced, 9)
     );
 }
 

@@ -8,6 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use serde_json::{Value, json};
+use skep_http_client::{Client, Connector, Proxies, ProxyUse};
 
 use crate::common::{Place, TIMEOUT, free_port, repository, text_of, try_request};
 
@@ -237,8 +238,24 @@ impl OpenSearch {
 
     /// Sends a request; returns status and body.
     pub fn ask(&self, method: &str, path: &str, body: &str) -> (u16, Value) {
-        let (status, text) = try_request(self.port, method, path, body).unwrap();
-        (status, serde_json::from_str(&text).unwrap_or(json!(text)))
+        // Elasticsearch answers in chunks, which `try_request` does not decode.
+        let connector = Connector::new(None, Proxies::from_env(ProxyUse::Https), TIMEOUT);
+        let request = http::Request::builder()
+            .method(method)
+            .uri(self.url() + path)
+            .header("content-type", "application/json")
+            .body(body.to_owned().into());
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build();
+        let client = Client::new(connector, TIMEOUT);
+        let response = runtime
+            .unwrap()
+            .block_on(client.fetch(request.unwrap(), usize::MAX))
+            .unwrap();
+        let text = String::from_utf8_lossy(response.body());
+        let body = serde_json::from_str(&text).unwrap_or(json!(text));
+        (response.status().as_u16(), body)
     }
 
     /// All hits in the record indices, with `_index`, `_id`, `_routing` and `_source`.
