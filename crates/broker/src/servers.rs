@@ -337,7 +337,6 @@ fn gateway_config(
         },
         authenticator,
         checks: config.security.checks,
-
         tenants_api: config.security.tenants_api,
         tenant_limits: NonZeroU32::new(config.security.tenant_rate_limit)
             .map(|limit| Arc::new(TenantLimits::new(limit))),

@@ -2,6 +2,7 @@
 
 use skep_bpmn::timer::TimeZone;
 use skep_feel::Environment;
+use skep_protocol::trace::Sampler;
 use skep_protocol::{FeatureLevel, Key, PartitionId, Position};
 
 /// Configuration of an engine, fixed for its lifetime.
@@ -35,6 +36,8 @@ pub struct Rules {
     pub variables_in_job_completed: bool,
     /// Steps after which the evaluation of an expression or decision fails.
     pub expression_steps_max: u64,
+    /// Chooses the process instances to trace; `None` if tracing is off.
+    pub sampler: Option<Sampler>,
 }
 
 impl Default for Rules {
@@ -43,6 +46,7 @@ impl Default for Rules {
             boundary_keys_in_activity_scope: true,
             variables_in_job_completed: false,
             expression_steps_max: skep_feel::limits::FUEL_DEFAULT,
+            sampler: None,
         }
     }
 }

@@ -14,6 +14,7 @@ use crate::instances::{self, ElementInstance};
 use crate::limits;
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances;
+use crate::traces;
 
 /// What an evaluation keeps for the hierarchies of its records.
 #[derive(Debug, Default)]
@@ -57,7 +58,11 @@ impl Hierarchies {
 
 /// The hierarchy of a record that is being written.
 pub(crate) fn of(p: &mut Processing, record: &Record) -> Hierarchy {
-    find(p, record).unwrap_or_else(|error| {
+    let found = find(p, record).and_then(|found| {
+        let span = traces::span_of(p, record)?;
+        Ok(Hierarchy { span, ..found })
+    });
+    found.unwrap_or_else(|error| {
         p.hierarchies.error = Some(error);
         Hierarchy::default()
     })

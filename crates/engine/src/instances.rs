@@ -17,7 +17,7 @@ use skep_state::{Read, StateError, Txn};
 use crate::definitions::{Definition, Definitions};
 use crate::result::Result;
 use crate::tables::element_instances::{
-    self, ElementState, Given, Repetition, StoredElementInstance,
+    self, ElementState, Given, Repetition, StoredElementInstance, Trace,
 };
 
 /// An instance of an element.
@@ -75,6 +75,8 @@ pub(crate) struct ElementInstance {
     pub is_fulfilled: bool,
     /// For a process instance: whether it has agent instances.
     pub has_agents: bool,
+    /// Only if it is traced: when it began, in epoch milliseconds.
+    pub started_at: i64,
 }
 
 impl ElementInstance {
@@ -134,6 +136,7 @@ impl ElementInstance {
             given: None,
             is_fulfilled: false,
             has_agents: false,
+            started_at: 0,
         }
     }
 
@@ -234,6 +237,11 @@ impl ElementInstance {
         given.map_or_else(String::new, |given| given.business_id.clone())
     }
 
+    /// The trace of its process instance, if that is sampled.
+    pub fn trace(&self) -> Option<&Trace> {
+        self.given.as_ref()?.trace.as_ref()
+    }
+
     /// Its record value.
     pub fn value(&self) -> values::ProcessInstance {
         value_of(self, self.element(), self.is_body)
@@ -298,6 +306,7 @@ impl ElementInstance {
             given: stored.given.clone().map(Arc::new),
             is_fulfilled: stored.is_fulfilled,
             has_agents: stored.has_agents,
+            started_at: stored.started_at,
         })
     }
 
@@ -340,6 +349,7 @@ impl ElementInstance {
             given: self.given.as_deref().cloned(),
             is_fulfilled: self.is_fulfilled,
             has_agents: self.has_agents,
+            started_at: self.started_at,
         }
     }
 }

@@ -40,6 +40,7 @@ mod remembered;
 mod result;
 mod subject;
 pub mod tables;
+mod traces;
 
 pub use behaviours::channel::{outbox, outbox_command, targets_with_undelivered, undelivered};
 pub use behaviours::channel_resync::{channel_disagrees, channel_state};

@@ -470,6 +470,16 @@ pub(crate) fn recorded(command: &Command) -> RecordValue {
             ..value.clone()
         }
         .into(),
+        RecordValue::Message(value) => values::Message {
+            trace_parent: None,
+            ..value.clone()
+        }
+        .into(),
+        RecordValue::MessageCorrelation(value) => values::MessageCorrelation {
+            trace_parent: None,
+            ..value.clone()
+        }
+        .into(),
         value => value.clone(),
     }
 }

@@ -56,6 +56,7 @@ fn called(intent: Intent, value: RecordValue) -> Record {
         root_key: 21,
         element_type: BpmnElementType::ServiceTask.into(),
         details: Some(Box::new(details)),
+        span: Some(Box::default()),
     };
     Record {
         hierarchy,

@@ -48,6 +48,7 @@ mod server;
 mod sign_in;
 mod skipped_workers;
 mod stored_documents;
+mod trace_context;
 
 pub use access::{ProtectionGate, Rule, TenantLimits};
 pub use brokers::{

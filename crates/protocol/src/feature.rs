@@ -96,6 +96,8 @@ features! {
     TaggedNodeStatus = V4,
     /// Documents that belong to tenants.
     TenantDocuments = V4,
+    /// Trace contexts in commands, process instances and records.
+    Traces = V4,
     /// Searches for timers, messages and job types; timer updates; retry back-off policies.
     WaitManagement = V4,
 }

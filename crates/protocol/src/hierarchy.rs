@@ -7,6 +7,7 @@ use std::borrow::Cow;
 
 use prost::Message;
 
+use crate::trace::RecordSpan;
 use crate::values::BpmnElementType;
 use crate::wire::{Reader, put_varint};
 use crate::{DecodeError, Intent, Key, ProcessInstanceIntent, Record, RecordValue, actor, tenant};
@@ -29,6 +30,9 @@ pub struct Hierarchy {
     /// What few records need.
     #[prost(message, optional, boxed, tag = "4")]
     pub details: Option<Box<HierarchyDetails>>,
+    /// In a traced process instance: the span that ends with the record.
+    #[prost(message, optional, boxed, tag = "5")]
+    pub span: Option<Box<RecordSpan>>,
 }
 
 /// The path of an element instance, or the process of a value that does not name it.

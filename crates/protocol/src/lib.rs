@@ -35,6 +35,7 @@ mod required_level;
 pub mod routing;
 mod tenant;
 mod timeline;
+pub mod trace;
 mod unpacked;
 pub mod values;
 pub mod wire;

@@ -70,6 +70,7 @@ fn level_of_fields(value: &RecordValue) -> FeatureLevel {
     match value {
         RecordValue::JobBatch(batch) if !batch.held.is_empty() => FeatureLevel::V4,
         RecordValue::Message(message) if message.is_consumed => FeatureLevel::V4,
+        _ if has_trace_parent(value) => Feature::Traces.level(),
         RecordValue::Job(job) if job.skips_back_off() => Feature::WaitManagement.level(),
         RecordValue::BatchOperationCreation(creation)
             if creation.timer_update.is_some()
@@ -85,6 +86,15 @@ fn level_of_fields(value: &RecordValue) -> FeatureLevel {
         }
         _ if has_fields_of_zeebe_8_10(value) => FeatureLevel::V2,
         _ => FeatureLevel::V1,
+    }
+}
+
+fn has_trace_parent(value: &RecordValue) -> bool {
+    match value {
+        RecordValue::ProcessInstanceCreation(creation) => creation.trace_parent.is_some(),
+        RecordValue::Message(message) => message.trace_parent.is_some(),
+        RecordValue::MessageCorrelation(message) => message.trace_parent.is_some(),
+        _ => false,
     }
 }
 

@@ -171,6 +171,7 @@ pub(crate) fn value(
         message_key: key.0,
         process_instance_key: process_instance.0,
         business_id: message.business_id.clone(),
+        trace_parent: None,
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use skep_bpmn::model::{ElementIndex, Process};
+use skep_protocol::trace::TraceContext;
 use skep_protocol::{Command, Key, ProcessInstanceBatchIntent, ProcessInstanceIntent, values};
 
 use crate::behaviours::incidents::Step;
@@ -17,6 +18,7 @@ use crate::limits;
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::Given;
 use crate::tables::lists::{self, List};
+use crate::traces;
 
 /// Types of elements at which a new or modified instance can start, in the format of error
 /// messages.
@@ -34,22 +36,48 @@ pub(crate) enum Start<'a> {
     Event(ElementIndex, &'a str),
 }
 
+/// What the creator of a root process instance gives to it beside variables.
+#[derive(Debug, Default)]
+pub(crate) struct Creator<'a> {
+    /// What the instance stores.
+    pub given: Option<Given>,
+    /// The creator's span. It takes precedence over one in the variables.
+    pub trace_parent: Option<&'a TraceContext>,
+}
+
+/// A new root process instance. `in_variables` finds a span in its variables.
+fn new_root(
+    p: &mut Processing,
+    process: &Arc<Definition>,
+    creator: Creator,
+    in_variables: impl FnOnce() -> Option<TraceContext>,
+) -> Result<ElementInstance> {
+    let key = p.next_key()?;
+    let mut instance = ElementInstance::root(key, Arc::clone(process));
+    let parent = || creator.trace_parent.cloned().or_else(in_variables);
+    let trace = traces::sample(p, key, parent);
+    instance.given = traces::with_trace(creator.given, trace).map(Arc::new);
+    traces::note_start(p, &mut instance);
+    business_ids::instance_began(p, &instance);
+    Ok(instance)
+}
+
 /// Creates a process instance.
 pub(crate) fn create(p: &mut Processing, process: &Arc<Definition>, start: Start) -> Result<Key> {
-    create_given(p, process, None, start)
+    create_given(p, process, Creator::default(), start)
 }
 
 /// Creates a process instance with what a client has given to it.
 pub(crate) fn create_given(
     p: &mut Processing,
     process: &Arc<Definition>,
-    given: Option<Given>,
+    creator: Creator,
     start: Start,
 ) -> Result<Key> {
-    let key = p.next_key()?;
-    let mut instance = ElementInstance::root(key, Arc::clone(process));
-    instance.given = given.map(Arc::new);
-    business_ids::instance_began(p, &instance);
+    let instance = new_root(p, process, creator, || match &start {
+        Start::NoneEvent(variables) => traces::in_document(variables),
+        Start::Event(_, variables) => traces::in_text(variables),
+    })?;
     begin(p, instance, start)
 }
 
@@ -58,16 +86,13 @@ pub(crate) fn create_given(
 pub(crate) fn create_at(
     p: &mut Processing,
     process: &Arc<Definition>,
-    given: Option<Given>,
+    creator: Creator,
     targets: &[ElementIndex],
     variables: Document,
 ) -> Step<Key> {
-    let key = p.next_key()?;
-    let mut instance = ElementInstance::root(key, Arc::clone(process));
-    instance.given = given.map(Arc::new);
-    business_ids::instance_began(p, &instance);
+    let instance = new_root(p, process, creator, || traces::in_document(&variables))?;
     p.instances.add(instance.clone());
-    variables::merge_local(p, key, variables)?;
+    variables::merge_local(p, instance.key, variables)?;
     enter_at(p, instance, targets)
 }
 
@@ -90,6 +115,7 @@ pub(crate) fn create_called(
         };
         instance.given = (given != Given::default()).then(|| Arc::new(given));
     }
+    traces::note_start(p, &mut instance);
     begin(p, instance, Start::NoneEvent(checked(variables)))
 }
 

@@ -25,6 +25,7 @@ use crate::limits;
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::{self, ElementState};
 use crate::tables::{event_triggers, lists, variables};
+use crate::traces;
 
 /// Lower than the key of any child.
 pub(crate) const BEFORE_ALL_CHILDREN: Key = Key(-1);
@@ -109,7 +110,8 @@ pub(crate) fn enter_as(
     scope: &ElementInstance,
     make: impl FnOnce(&ElementInstance) -> ElementInstance,
 ) -> ElementInstance {
-    let instance = make(scope);
+    let mut instance = make(scope);
+    traces::note_start(p, &mut instance);
     p.instances.change(scope.key, |scope| scope.children += 1);
     p.instances.add(instance.clone());
     p.event(

@@ -172,10 +172,14 @@ fn start_here(
         business_id: message.business_id.clone(),
         ..Given::default()
     };
+    let creator = instances::Creator {
+        given: (given != Given::default()).then_some(given),
+        trace_parent: message.trace_parent.as_deref(),
+    };
     let instance = instances::create_given(
         p,
         &definition,
-        (given != Given::default()).then_some(given),
+        creator,
         instances::Start::Event(start, &message.variables),
     )?;
     let (process_id, correlation_key) = (&subscription.bpmn_process_id, &message.correlation_key);
@@ -240,6 +244,7 @@ fn request(
         process_instance_key: Key::NONE.0,
         is_buffered: message.time_to_live > 0,
         others_wait,
+        trace_parent: message.trace_parent.clone(),
     };
     start_requests::request(p, partition, request)
 }
@@ -267,6 +272,7 @@ pub(crate) fn requested(
         correlation_key: request.correlation_key.clone(),
         variables: request.variables.clone(),
         business_id: business_id.clone(),
+        trace_parent: request.trace_parent.clone(),
         ..values::Message::default()
     };
     let instance = start_here(p, key, subscription, message_key, &message, Some(asking))?;

@@ -66,6 +66,7 @@ pub(crate) fn open(
         subscription_partition: 0,
         is_awaited: false,
         business_id: element_instance.business_id.clone(),
+        trace_parent: None,
     };
     begin(p, key, subscription)
 }
@@ -165,12 +166,12 @@ pub(crate) fn to_message_side(
     Command::new(Key::NONE, intent, value)
 }
 
-/// Sends a command to the process instance's side of a subscription.
+/// Sends a command to the process instance's side of a subscription, with the message to correlate.
 pub(crate) fn send_to_process_side(
     p: &mut Processing,
     subscription: &values::MessageSubscription,
     intent: ProcessMessageSubscriptionIntent,
-    variables: &str,
+    message: Option<&values::Message>,
 ) -> Result<()> {
     let target = distribution::partition_of(Key(subscription.process_subscription_key));
     let value = values::ProcessMessageSubscription {
@@ -180,13 +181,14 @@ pub(crate) fn send_to_process_side(
         message_name: subscription.message_name.clone(),
         correlation_key: subscription.correlation_key.clone(),
         message_key: subscription.message_key,
-        variables: variables.to_owned(),
+        variables: message.map_or_else(String::new, |message| message.variables.clone()),
         interrupting: subscription.interrupting,
         element_id: String::new(),
         state: subscriptions::OPEN,
         subscription_partition: p.config.partition.0,
         is_awaited: subscription.is_awaited,
         business_id: subscription.business_id.clone(),
+        trace_parent: message.and_then(|message| message.trace_parent.clone()),
     };
     channel::send(
         p,
@@ -248,7 +250,7 @@ fn send(
         p,
         &subscription,
         ProcessMessageSubscriptionIntent::Correlate,
-        &message.variables,
+        Some(message),
     )
 }
 

@@ -16,6 +16,7 @@ use crate::behaviours::{calls, jobs as behaviour, suspension, task_listeners, va
 use crate::limits;
 use crate::processing::{Processing, Result};
 use crate::tables::jobs::{self, JobState, StoredJob};
+use crate::traces;
 use rotation::Rotation;
 
 /// Evaluates a JOB_BATCH command.
@@ -99,7 +100,6 @@ fn collect(
     batch: &mut JobBatch,
 ) -> Result<()> {
     let wanted = usize::try_from(batch.max_jobs_to_activate).unwrap_or(0);
-    let deadline = p.now().saturating_add(batch.timeout);
     let (mut bytes, mut call_count) = (0, 0);
     let (mut skipped, mut skipped_bytes) = (0, 0);
     let mut collector = variables::Collector::new(&batch.fetch_variables);
@@ -136,16 +136,17 @@ fn collect(
         if suspension::keeps_job(p, key, &before)? {
             continue;
         }
-        let mut job = with_variables(p, &before, batch, &mut collector, deadline)?;
+        let mut job = with_variables(p, &before, batch, &mut collector)?;
         if batch.with_lease {
             job.lease_token = lease_token(batch_key, key);
         }
+        let element = p.existing_instance(Key(job.element_instance_key))?;
+        let headers = traces::begin_attempt(p, &element, key, &mut job);
         // With both keys, tags and lengths.
-        let job_bytes = job.encoded_len() + 26;
+        let job_bytes = job.encoded_len() + 26 + headers.as_ref().map_or(0, String::len);
         if bytes + job_bytes <= limits::JOB_BATCH_BYTES_MAX {
             bytes += job_bytes;
-            activate(p, key, &before, &mut job);
-            let element = p.existing_instance(Key(job.element_instance_key))?;
+            activate(p, key, &before, &mut job, headers);
             call_count += element.call_depth;
             if batch.jobs.is_empty() {
                 let expected = wanted.min(1 + rotation.turn().known());
@@ -195,11 +196,10 @@ fn with_variables(
     stored: &StoredJob,
     batch: &JobBatch,
     collector: &mut variables::Collector<'_>,
-    deadline: i64,
 ) -> Result<values::Job> {
     let (element_instance, names) = (Key(stored.job.element_instance_key), &batch.fetch_variables);
     Ok(values::Job {
-        deadline,
+        deadline: p.now().saturating_add(batch.timeout),
         worker: batch.worker.as_str().into(),
         timeout: batch.timeout,
         variables: match stored.job.kind() {
@@ -210,10 +210,20 @@ fn with_variables(
     })
 }
 
-fn activate(p: &mut Processing, key: Key, before: &StoredJob, job: &mut values::Job) {
+/// Stores the activation. The variables, and `headers` if there are any, are only for the worker.
+fn activate(
+    p: &mut Processing,
+    key: Key,
+    before: &StoredJob,
+    job: &mut values::Job,
+    headers: Option<String>,
+) {
     let variables = std::mem::take(&mut job.variables);
     let stored = job.clone();
     job.variables = variables;
+    if let Some(headers) = headers {
+        job.custom_headers = headers;
+    }
     jobs::update(
         p.txn,
         key,

@@ -9,6 +9,7 @@ use crate::behaviours::message_queues::{self, Turn};
 use crate::json::Document;
 use crate::processing::{Processing, Result};
 use crate::tables::{message_queues as queues, messages};
+use crate::traces;
 
 /// Evaluates a MESSAGE or MESSAGE_BATCH command.
 pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
@@ -60,6 +61,7 @@ fn publish(p: &mut Processing, command: &Command, message: &values::Message) -> 
     let deadline = p.now().saturating_add(message.time_to_live);
     let message = values::Message {
         deadline,
+        trace_parent: traces::kept(p, &message.trace_parent),
         ..message.clone()
     };
     p.event(key, MessageIntent::Published, message.clone());

@@ -9,6 +9,7 @@ use crate::behaviours::message_queues::{self, Turn};
 use crate::json::Document;
 use crate::processing::{Processing, Result};
 use crate::tables::message_queues::{self as queues, Queued};
+use crate::traces;
 
 /// Evaluates a MESSAGE_CORRELATION command.
 pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
@@ -25,6 +26,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         business_id: value.business_id.clone(),
         is_queued: false,
         is_consumed: false,
+        trace_parent: traces::kept(p, &value.trace_parent),
     };
     let invalid = Document::from_client(&message.variables).err();
     if let Some(rejection) = invalid.or_else(|| correlations::wrong_business_id(&message)) {

@@ -58,7 +58,7 @@ fn create(
             p,
             value,
             ProcessMessageSubscriptionIntent::Create,
-            "",
+            None,
         );
     }
     let key = p.next_key()?;
@@ -67,7 +67,7 @@ fn create(
     if correlation::correlate_buffered(p, key, value)? {
         return Ok(());
     }
-    correlation::send_to_process_side(p, value, ProcessMessageSubscriptionIntent::Create, "")
+    correlation::send_to_process_side(p, value, ProcessMessageSubscriptionIntent::Create, None)
 }
 
 /// The instance has accepted the message.
@@ -200,7 +200,7 @@ fn delete(
         }
         None => not_found(p, command, value, "close"),
     }
-    correlation::send_to_process_side(p, value, ProcessMessageSubscriptionIntent::Delete, "")
+    correlation::send_to_process_side(p, value, ProcessMessageSubscriptionIntent::Delete, None)
 }
 
 fn not_found(

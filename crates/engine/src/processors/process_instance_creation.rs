@@ -12,7 +12,7 @@ use skep_protocol::{
 
 use crate::behaviours::business_ids;
 use crate::behaviours::incidents::{Step, Stop};
-use crate::behaviours::instances::{self, ACTIVATABLE_TYPES};
+use crate::behaviours::instances::{self, ACTIVATABLE_TYPES, Creator};
 use crate::definitions::Definition;
 use crate::json::Document;
 use crate::processing::{Processing, Result};
@@ -41,8 +41,11 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         }
     };
     let tags = given.tags.clone();
-    let given = (given != Given::default()).then_some(given);
-    let instance = match create(p, &process, given, &start, variables) {
+    let creator = Creator {
+        given: (given != Given::default()).then_some(given),
+        trace_parent: value.trace_parent.as_deref(),
+    };
+    let instance = match create(p, &process, creator, &start, variables) {
         Ok(instance) => instance,
         Err(Stop::State(error)) => return Err(error),
         Err(Stop::Incident(failure)) => {
@@ -56,7 +59,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         process_definition_key: process.key.0,
         process_instance_key: instance.0,
         tags,
-        ..value.clone()
+        ..value.without_past()
     };
     let key = p.next_key()?;
     p.event(key, ProcessInstanceCreationIntent::Created, created.clone());
@@ -81,16 +84,16 @@ enum Begin {
 fn create(
     p: &mut Processing,
     process: &Arc<Definition>,
-    given: Option<Given>,
+    creator: Creator,
     begin: &Begin,
     variables: Document,
 ) -> Step<Key> {
     match begin {
         Begin::NoneEvent => {
             let start = instances::Start::NoneEvent(variables);
-            Ok(instances::create_given(p, process, given, start)?)
+            Ok(instances::create_given(p, process, creator, start)?)
         }
-        Begin::Elements(targets) => instances::create_at(p, process, given, targets, variables),
+        Begin::Elements(targets) => instances::create_at(p, process, creator, targets, variables),
     }
 }
 

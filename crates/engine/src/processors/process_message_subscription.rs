@@ -181,6 +181,7 @@ fn take(
         Trigger::Accepted => {
             subscription.message_key = value.message_key;
             subscription.variables.clone_from(&value.variables);
+            subscription.trace_parent.clone_from(&value.trace_parent);
             p.event(
                 key,
                 ProcessMessageSubscriptionIntent::Correlated,

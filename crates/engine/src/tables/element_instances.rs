@@ -11,6 +11,7 @@
 //! Elements are stored by id, since their indexes may change with the compiler.
 
 use prost::Message;
+use skep_protocol::trace::TraceContext;
 use skep_protocol::values::{self, BpmnElementType, BpmnEventType};
 use skep_protocol::{Key, Name};
 use skep_state::{KeyRange, KeyReader, Read, StateError, TableKey, Txn, Visit};
@@ -125,6 +126,9 @@ pub struct StoredElementInstance {
     /// For a process instance: whether it has agent instances.
     #[prost(bool, tag = "40")]
     pub has_agents: bool,
+    /// Only if it is traced: when it began, in epoch milliseconds.
+    #[prost(int64, tag = "41")]
+    pub started_at: i64,
 }
 
 /// What a client has given to a new process instance beside variables. Every element instance has a
@@ -143,6 +147,20 @@ pub struct Given {
     /// The restored instance whose inbox has messages for this one; 0 if there is none.
     #[prost(int64, tag = "11")]
     pub inbox: i64,
+    /// Its trace, if it is sampled.
+    #[prost(message, optional, tag = "12")]
+    pub trace: Option<Trace>,
+}
+
+/// The trace of a root process instance and of all instances that it calls.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Trace {
+    /// The caller's span; its span id is 0 if the trace began with the instance.
+    #[prost(message, required, tag = "1")]
+    pub parent: TraceContext,
+    /// Makes its span ids differ from those of the same keys in other clusters.
+    #[prost(fixed64, tag = "2")]
+    pub salt: u64,
 }
 
 impl Given {

@@ -518,7 +518,7 @@ impl Harness {
     }
 
     /// The state.
-    pub const fn state(&self) -> &dyn Read {
+    pub const fn state(&self) -> &Overlay {
         &self.overlay
     }
 

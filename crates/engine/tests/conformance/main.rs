@@ -69,5 +69,6 @@ mod terminate;
 mod timer_starts;
 mod timers;
 mod tokens;
+mod traces;
 mod user_tasks;
 mod variables;

@@ -27,7 +27,7 @@ fn ids(process: &str) -> Vec<&str> {
 }
 
 /// Creates an instance that ends after the element with the id `last`, if there is such an element.
-fn create(harness: &mut Harness, last: Option<&str>) -> Key {
+pub fn create(harness: &mut Harness, last: Option<&str>) -> Key {
     let variables = r#"{"n":1,"key":"k"}"#;
     let ending = last.and_then(|last| {
         let creation = values::ProcessInstanceCreation {

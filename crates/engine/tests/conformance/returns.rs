@@ -17,14 +17,14 @@ use crate::random::steps::{Step, apply, resume_all, step};
 use crate::random::{cases, run_to_the_end};
 
 /// An instance as it is now.
-fn taken(harness: &Harness, instance: Key) -> PastInstance {
+pub fn taken(harness: &Harness, instance: Key) -> PastInstance {
     let underway = Underway::read(harness.state(), PartitionId(1), &[]).unwrap();
     let past = PastInstance::read(harness.state(), instance, &underway).unwrap();
     past.expect("it exists")
 }
 
 /// Asks for an instance to come back.
-fn bring_back(harness: &mut Harness, past: &PastInstance) -> ResponseResult {
+pub fn bring_back(harness: &mut Harness, past: &PastInstance) -> ResponseResult {
     harness.ask(restoration(past))
 }
 

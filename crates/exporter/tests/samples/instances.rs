@@ -82,6 +82,7 @@ fn elements() -> Vec<(Intent, RecordValue)> {
         terminate_after: Vec::new(),
         past: Vec::new(),
         version_tag: String::new(),
+        trace_parent: Some(Box::default()),
     };
     let result = ProcessInstanceResult {
         bpmn_process_id: text("order"),

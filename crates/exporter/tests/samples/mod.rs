@@ -105,6 +105,7 @@ fn messages() -> Vec<(Intent, RecordValue)> {
         business_id: String::new(),
         is_queued: false,
         is_consumed: false,
+        trace_parent: Some(Box::default()),
     };
     let subscription = MessageSubscription {
         process_instance_key: 1,
@@ -134,6 +135,7 @@ fn messages() -> Vec<(Intent, RecordValue)> {
         subscription_partition: 2,
         is_awaited: true,
         business_id: String::new(),
+        trace_parent: Some(Box::default()),
     };
     let start = MessageStartEventSubscription {
         process_definition_key: 5,
@@ -157,6 +159,7 @@ fn messages() -> Vec<(Intent, RecordValue)> {
         process_instance_key: 6,
         is_buffered: true,
         others_wait: true,
+        trace_parent: Some(Box::default()),
     };
     let release = MessageStartCorrelationKeyLockRelease {
         process_instance_key: 6,
@@ -181,6 +184,7 @@ fn messages() -> Vec<(Intent, RecordValue)> {
         message_key: 3,
         process_instance_key: 1,
         business_id: String::new(),
+        trace_parent: Some(Box::default()),
     };
     let batch = MessageBatch {
         message_keys: vec![3, 4],

@@ -10,6 +10,7 @@ use super::dry_runs::{Done, execute};
 use super::problem::Problem;
 use super::shape::{Document, Key, answers, requests};
 use crate::commands::instances;
+use crate::trace_context;
 
 requests! {
     /// Which process to start, and how. Either a key or an id is needed.
@@ -93,7 +94,8 @@ pub async fn create(asked: Asked, new: NewInstance) -> Result<Json<CreatedInstan
     let terms = asked.referred_within(new.operation_reference, new.request_timeout)?;
     let terms = terms.in_tenant(tenant.clone());
     let (awaited, gateway) = (new.await_completion, &asked.gateway);
-    let creation = creation(new)?;
+    let mut creation = creation(new)?;
+    creation.trace_parent = trace_context::for_command(gateway, &asked.headers);
     if !awaited {
         let created = instances::create(gateway, creation, terms).await?;
         return Ok(Json(CreatedInstance {

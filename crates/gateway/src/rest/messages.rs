@@ -6,6 +6,7 @@ use super::asked::{Asked, Json};
 use super::problem::Problem;
 use super::shape::{Document, Key, answers, requests};
 use crate::commands::{messages, signals};
+use crate::trace_context;
 
 requests! {
     /// A message for the instances that wait for it.
@@ -63,6 +64,7 @@ pub async fn publish(asked: Asked, sent: NewMessage) -> Result<Json<PublishedMes
         time_to_live: sent.time_to_live,
         variables: sent.variables.text(),
         business_id: sent.business_id.unwrap_or_default(),
+        trace_parent: trace_context::for_command(&asked.gateway, &asked.headers),
         ..Message::default()
     };
     let key = messages::publish(&asked.gateway, message, terms).await?;
@@ -87,6 +89,7 @@ pub async fn correlate(
         correlation_key: sent.correlation_key.unwrap_or_default(),
         variables: sent.variables.text(),
         business_id: sent.business_id.unwrap_or_default(),
+        trace_parent: trace_context::for_command(&asked.gateway, &asked.headers),
         ..MessageCorrelation::default()
     };
     let correlated = messages::correlate(&asked.gateway, message, terms).await?;

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use prost::Message as _;
+use skep_protocol::trace::TraceContext;
 use skep_protocol::values::{
     ActivateInstruction, MappingInstruction, MoveInstruction, ProcessInstanceCreation,
     ProcessInstanceMigration, ProcessInstanceModification, TerminateInstruction,
@@ -24,6 +25,7 @@ use crate::proto::{
     MigrateProcessInstanceResponse, ModifyProcessInstanceRequest, ModifyProcessInstanceResponse,
     modify_process_instance_request,
 };
+use crate::trace_context;
 
 pub async fn create(
     gateway: &Gateway,
@@ -36,10 +38,12 @@ pub async fn create(
         &request,
         request.get_ref().operation_reference,
     );
+    let trace_parent = trace_context::for_command(gateway, request.metadata().as_ref());
     let request = request.into_inner();
     let tenant = enter_tenant(gateway, caller, "CreateProcessInstance", &request.tenant_id)?;
     let terms = terms.in_tenant(tenant.clone());
-    let created = instances::create(gateway, creation(request, Vec::new())?, terms).await?;
+    let creation = creation(request, Vec::new(), trace_parent)?;
+    let created = instances::create(gateway, creation, terms).await?;
     Ok(CreateProcessInstanceResponse {
         process_definition_key: created.process_definition_key,
         bpmn_process_id: created.bpmn_process_id,
@@ -61,6 +65,7 @@ pub async fn create_with_result(
         _ => gateway.config.request_timeout,
     };
     let deadline = deadline::deadline(request.metadata(), timeout);
+    let trace_parent = trace_context::for_command(gateway, request.metadata().as_ref());
     let CreateProcessInstanceWithResultRequest {
         request,
         fetch_variables,
@@ -78,7 +83,7 @@ pub async fn create_with_result(
         tenant: tenant.clone(),
         ..Terms::of(caller, deadline)
     };
-    let creation = creation(request, fetch_variables)?;
+    let creation = creation(request, fetch_variables, trace_parent)?;
     let result = instances::create_with_result(gateway, caller, creation, terms).await?;
     let response = CreateProcessInstanceWithResultResponse {
         process_definition_key: result.process_definition_key,
@@ -98,6 +103,7 @@ pub async fn create_with_result(
 fn creation(
     request: CreateProcessInstanceRequest,
     fetch_variables: Vec<String>,
+    trace_parent: Option<Box<TraceContext>>,
 ) -> Result<ProcessInstanceCreation, Failure> {
     let ends = request.runtime_instructions.into_iter();
     let ends = ends.map(|instruction| match instruction.instruction {
@@ -120,6 +126,7 @@ fn creation(
         tags: request.tags,
         business_id: request.business_id.unwrap_or_default(),
         terminate_after: ends.collect::<Result<_, _>>()?,
+        trace_parent,
         ..ProcessInstanceCreation::default()
     })
 }

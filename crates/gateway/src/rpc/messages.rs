@@ -7,6 +7,7 @@ use super::{enter_tenant, terms};
 use crate::access::Caller;
 use crate::commands::{Gateway, messages};
 use crate::proto::{PublishMessageRequest, PublishMessageResponse};
+use crate::trace_context;
 
 pub async fn publish(
     gateway: &Gateway,
@@ -14,6 +15,7 @@ pub async fn publish(
     request: Request<PublishMessageRequest>,
 ) -> Result<PublishMessageResponse, Status> {
     let terms = terms(gateway, caller, &request, None);
+    let trace_parent = trace_context::for_command(gateway, request.metadata().as_ref());
     let request = request.into_inner();
     let tenant = enter_tenant(gateway, caller, "PublishMessage", &request.tenant_id)?;
     let terms = terms.in_tenant(tenant.clone());
@@ -23,6 +25,7 @@ pub async fn publish(
         message_id: request.message_id,
         time_to_live: request.time_to_live,
         variables: request.variables,
+        trace_parent,
         ..Message::default()
     };
     let key = messages::publish(gateway, message, terms).await?.0;

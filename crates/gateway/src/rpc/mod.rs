@@ -28,6 +28,7 @@ use crate::commands::{Gateway, Terms};
 use crate::failure::Failure;
 use crate::grpc::{Call, Running};
 use crate::limits::{CLIENT_TIMEOUT_MAX, CONDITIONS_BYTES_MAX, POLL_HEADER_DELAY};
+use crate::trace_context;
 
 pub const SERVICE: &str = "gateway_protocol.Gateway";
 
@@ -145,7 +146,8 @@ async fn checked<Q: Message + Default, A, F: Future<Output = Result<A, Status>>>
     // One allocation. A clone would take several, and keep the buffer of the headers alive.
     let mut copy = caller.is_checked().then(|| {
         let timeout = deadline::client_timeout(request.metadata());
-        (request.get_ref().encode_to_vec(), timeout)
+        let trace_parent = trace_context::read(request.metadata().as_ref());
+        (request.get_ref().encode_to_vec(), timeout, trace_parent)
     });
     loop {
         let refusal = match rule.check(&caller, IdSet::WILDCARD) {
@@ -155,12 +157,15 @@ async fn checked<Q: Message + Default, A, F: Future<Output = Result<A, Status>>>
                 answer => return answer,
             },
         };
-        let Some((message, timeout)) = copy.take() else {
+        let Some((message, timeout, trace_parent)) = copy.take() else {
             return Err(refusal);
         };
         caller = caller.refreshed().await.ok_or(refusal)?;
         let message = Q::decode(&message[..]).map_err(|it| Status::internal(it.to_string()))?;
         request = Request::new(message);
+        if let Some(context) = trace_parent {
+            trace_context::write(&context, request.metadata_mut().as_mut());
+        }
         if let Some(timeout) = timeout {
             request.set_timeout(timeout.min(CLIENT_TIMEOUT_MAX));
         }

@@ -39,3 +39,4 @@ mod sign_in;
 mod statuses;
 mod stream_jobs;
 mod support;
+mod trace_context;

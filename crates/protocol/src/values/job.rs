@@ -98,6 +98,12 @@ pub struct Job {
     /// In a FAIL command: no worker has received the job, so no back-off policy applies.
     #[prost(bool, tag = "30")]
     pub is_undelivered: bool,
+    /// Only in a traced process instance: the number of its activations.
+    #[prost(uint32, tag = "31")]
+    pub attempt: u32,
+    /// Only in a traced process instance: the time of its last activation, in epoch milliseconds.
+    #[prost(int64, tag = "32")]
+    pub activated_at: i64,
 }
 
 /// Names of a job's attributes that clients can change.

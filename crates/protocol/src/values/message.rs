@@ -1,5 +1,7 @@
 //! Messages, message subscriptions on both partitions, timers.
 
+use crate::trace::TraceContext;
+
 /// A published message.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Message {
@@ -30,6 +32,9 @@ pub struct Message {
     /// A restored instance has received it on another timeline, so it only occupies its id.
     #[prost(bool, tag = "9")]
     pub is_consumed: bool,
+    /// The sender's span; kept only while tracing is on.
+    #[prost(message, optional, boxed, tag = "10")]
+    pub trace_parent: Option<Box<TraceContext>>,
 }
 
 /// A message that is correlated at once or not at all, while its sender waits for the answer.
@@ -53,6 +58,9 @@ pub struct MessageCorrelation {
     /// Only instances with this business id get it; empty if it does not matter.
     #[prost(string, tag = "6")]
     pub business_id: String,
+    /// Never in a record: the sender's span.
+    #[prost(message, optional, boxed, tag = "7")]
+    pub trace_parent: Option<Box<TraceContext>>,
 }
 
 /// Messages processed together.
@@ -146,6 +154,9 @@ pub struct ProcessMessageSubscription {
     /// Business id of the process instance; empty if it has none.
     #[prost(string, tag = "13")]
     pub business_id: String,
+    /// The span that has sent the message being correlated.
+    #[prost(message, optional, boxed, tag = "14")]
+    pub trace_parent: Option<Box<TraceContext>>,
 }
 
 /// A subscription of a message start event; it exists on every partition.
@@ -214,6 +225,9 @@ pub struct MessageStartProcessInstanceRequest {
     /// Whether other messages of the asking partition wait for the business id.
     #[prost(bool, tag = "11")]
     pub others_wait: bool,
+    /// The span that has sent the message.
+    #[prost(message, optional, boxed, tag = "12")]
+    pub trace_parent: Option<Box<TraceContext>>,
 }
 
 /// What a process instance no longer occupies for messages of another partition: either a

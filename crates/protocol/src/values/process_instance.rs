@@ -1,6 +1,7 @@
 //! Process instances, their elements, their creation and their result.
 
 use crate::Name;
+use crate::trace::TraceContext;
 
 /// Type of a BPMN element, with the names of the record stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, prost::Enumeration)]
@@ -203,10 +204,14 @@ pub struct ProcessInstanceCreation {
     /// Version tag: the latest version with it is meant; empty if the version is given.
     #[prost(string, tag = "12")]
     pub version_tag: String,
+    /// Never in a record: the client's span.
+    #[prost(message, optional, boxed, tag = "13")]
+    pub trace_parent: Option<Box<TraceContext>>,
 }
 
 impl ProcessInstanceCreation {
-    /// The same without the content of an instance that comes back, for records.
+    /// The same for records: without the content of an instance that comes back, and without the
+    /// client's span.
     pub fn without_past(&self) -> ProcessInstanceCreation {
         ProcessInstanceCreation {
             bpmn_process_id: self.bpmn_process_id.clone(),
@@ -218,6 +223,7 @@ impl ProcessInstanceCreation {
             terminate_after: self.terminate_after.clone(),
             past: Vec::new(),
             version_tag: self.version_tag.clone(),
+            trace_parent: None,
             ..*self
         }
     }

@@ -144,6 +144,7 @@ impl StandbyData {
                 boundary_keys_in_activity_scope: config.boundary_keys_in_activity_scope,
                 variables_in_job_completed: config.variables_in_job_completed,
                 expression_steps_max: config.expression_steps_max,
+                sampler: None,
             },
             has_unique_business_ids: config.has_unique_business_ids,
         })

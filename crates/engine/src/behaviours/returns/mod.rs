@@ -48,6 +48,7 @@ use crate::tables::{
     process_message_subscriptions, signal_subscriptions, taken_sequence_flows, timers, user_tasks,
     variables,
 };
+use crate::traces;
 
 /// Brings an instance back, and returns it. If it is refused, the caller has to revert what was
 /// written.
@@ -64,6 +65,7 @@ pub(crate) fn bring_back(
     derive(&mut past);
     Keys::renew(p, &mut past, &mut steps)?;
     fill_inbox(p, &mut past);
+    begin_trace(p, &mut past);
     for (former, new) in former.into_iter().zip(past.process_instances()) {
         let entry = Returned {
             process_instance_key: new.0,
@@ -121,6 +123,22 @@ fn fill_inbox(p: &mut Processing, past: &mut PastInstance) {
             ..element.instance.given.take().unwrap_or_default()
         };
         element.instance.given = (given != Given::default()).then_some(given);
+    }
+}
+
+/// The former trace has ended, so the instance is sampled like a new one.
+fn begin_trace(p: &Processing, past: &mut PastInstance) {
+    let trace = traces::sample(p, past.key(), || None);
+    for element in &mut past.elements {
+        let given = Given {
+            trace: trace.clone(),
+            ..element.instance.given.take().unwrap_or_default()
+        };
+        element.instance.given = (given != Given::default()).then_some(given);
+        element.instance.started_at = trace.as_ref().map_or(0, |_| p.now());
+        if let Some(stored) = &mut element.job {
+            (stored.job.attempt, stored.job.activated_at) = (0, 0);
+        }
     }
 }
 

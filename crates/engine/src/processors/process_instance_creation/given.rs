@@ -53,6 +53,7 @@ pub(super) fn check(
         business_id: value.business_id.clone(),
         terminate_after,
         inbox: 0,
+        trace: None,
     })
 }
 
