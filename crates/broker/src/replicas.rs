@@ -250,7 +250,7 @@ fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
             boundary_keys_in_activity_scope: shared.config.boundary_keys_in_activity_scope,
             variables_in_job_completed: shared.config.variables_in_job_completed,
             expression_steps_max: shared.config.expression_steps_max,
-            sampler: None,
+            sampler: shared.config.sampler(),
         },
         has_unique_business_ids: shared.config.has_unique_business_ids,
     }

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use skep_protocol::trace::Sampler;
 use skep_system::memory::Budget;
 
 use crate::http::{self, ManagementConfig, RestConfig, address};
@@ -192,6 +193,14 @@ impl BrokerConfig {
         Ok(match source.boolean("zeebe.broker.drill")? {
             true => config.into_drill(),
             false => config,
+        })
+    }
+
+    /// Chooses the process instances to trace; `None` if tracing is off.
+    pub fn sampler(&self) -> Option<Sampler> {
+        self.exporters.iter().find_map(|one| match &one.kind {
+            crate::ExporterKind::Traces(traces) => Some(traces.sampler),
+            _ => None,
         })
     }
 

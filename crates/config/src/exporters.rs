@@ -6,6 +6,7 @@ pub mod postgres;
 mod postgres_url;
 mod search;
 mod search_filter;
+mod traces;
 
 use std::collections::BTreeMap;
 
@@ -13,6 +14,7 @@ pub(crate) use self::arguments::Arguments;
 pub use self::file::FileExporterConfig;
 pub use self::search::{SearchAuthentication, SearchConfig, SearchProduct, SearchRetention};
 pub use self::search_filter::{NameRules, SearchFilter, VariableRules};
+pub use self::traces::{OtlpProtocol, TracesConfig};
 use crate::names::{squashed, variable_of};
 use crate::patterns::{EXPORTERS, is_of_secondary_storage};
 use crate::source::ExporterValues;
@@ -43,6 +45,8 @@ pub struct ExporterConfig {
 pub enum ExporterKind {
     /// Records in JSON Lines files.
     File(FileExporterConfig),
+    /// Spans at an OpenTelemetry collector.
+    Traces(Box<TracesConfig>),
     /// Rows in PostgreSQL.
     Postgres(Box<postgres::PostgresConfig>),
     /// Records in OpenSearch or Elasticsearch.
@@ -112,7 +116,8 @@ fn kind(class: &str, args: &Arguments<'_>) -> Result<Option<ExporterKind>, Confi
 impl ExporterConfig {
     /// Reads and checks the settings of all exporters.
     pub fn from_source(source: &Source) -> Result<Vec<ExporterConfig>, ConfigError> {
-        let all = read_all(source, &mut Vec::new())?;
+        let mut all = read_all(source, &mut Vec::new())?;
+        traces::add(source, &mut all)?;
         for (at, exporter) in all.iter().enumerate() {
             all[..at]
                 .iter()
@@ -164,7 +169,7 @@ impl ExporterConfig {
 
 /// Warnings about exporters and arguments that have no effect.
 pub(crate) fn notices(source: &Source) -> Vec<String> {
-    let mut notices = Vec::new();
+    let mut notices = traces::notices(source);
     // `from_source` reports the errors.
     let _ = read_all(source, &mut notices);
     if source

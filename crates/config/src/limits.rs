@@ -8,3 +8,6 @@ pub(crate) const CONFIG_DEPTH_MAX: usize = 64;
 
 /// Entries of a configuration tree, which may have circular links.
 pub(crate) const TREE_ENTRIES_MAX: usize = 10_000;
+
+/// Timeout of a request to a collector, during which no other spans are sent.
+pub(crate) const OTLP_TIMEOUT_MAX: std::time::Duration = std::time::Duration::from_secs(600);

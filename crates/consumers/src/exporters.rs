@@ -309,7 +309,7 @@ impl Exporters {
         let stored_from = match seen.kind {
             SinkKind::Files => Feature::StoredFilePositions.level(),
             // Earlier releases had no such exporters.
-            SinkKind::Stream => FeatureLevel::UNRECORDED,
+            SinkKind::Stream | SinkKind::Telemetry => FeatureLevel::UNRECORDED,
             SinkKind::Records | SinkKind::Rows => Feature::ExporterCheckpoints.level(),
         };
         let has_past = self
@@ -356,15 +356,16 @@ impl Exporters {
         Policy {
             log_bytes: (kind != SinkKind::Rows).then_some(self.log_bytes.unwrap_or(share)),
             allows_gaps: self.when_behind == WhenBehind::Gap,
-            is_shared: kind.is_shared(),
+            kind,
         }
     }
 
     /// Starts the threads of an exporter. That of an exporter of rows follows the index's.
     fn spawn(&self, seen: Seen, worker: Option<Worker>) -> std::io::Result<()> {
         let (id, partition, kind) = (seen.id.clone(), seen.partition, seen.kind);
-        if self.store.is_some() {
-            let publisher = Publisher::new(seen.checkpoints.clone(), seen.status.clone(), kind);
+        let checkpoints = (kind != SinkKind::Telemetry).then(|| seen.checkpoints.clone());
+        if let Some(store) = checkpoints.clone().filter(|_| self.store.is_some()) {
+            let publisher = Publisher::new(store, seen.status.clone(), kind);
             let (feed, (running, stop)) = (Arc::clone(&seen.feed), channel());
             let name = format!("publish-{partition}-{id}");
             let thread = ExporterThread::run(name, move || publisher.run(&feed, &stop))?;
@@ -372,7 +373,7 @@ impl Exporters {
         }
         if let Some(mut worker) = worker {
             worker.set_replicas(id.clone(), Arc::clone(&seen.others));
-            worker.set_lineage(Arc::clone(&seen.lineage), Some(seen.checkpoints.clone()));
+            worker.set_lineage(Arc::clone(&seen.lineage), checkpoints);
             info!(
                 partition = partition.0,
                 exporter = id,

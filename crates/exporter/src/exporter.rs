@@ -105,4 +105,9 @@ pub trait Exporter: Send {
     fn take_skipped(&mut self) -> u64 {
         0
     }
+
+    /// Why [`SinkKind::Telemetry`] is dropping or delaying output. It is asked after each flush.
+    fn outage(&self) -> Option<String> {
+        None
+    }
 }

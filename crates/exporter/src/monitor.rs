@@ -12,7 +12,7 @@ use skep_protocol::{Index, LogEntry, Position, Sequence};
 
 use crate::limits::{HOLD_LAG, HOLD_RENEWAL, LAG_SAMPLES, LOOK_BACK, READ_BYTES};
 use crate::status::time_since;
-use crate::{CommittedLog, Feed, Lineage, Progress, Status};
+use crate::{CommittedLog, Feed, Lineage, Progress, SinkKind, Status};
 
 /// What is kept for an exporter that is behind.
 #[derive(Debug, Clone, Copy)]
@@ -21,8 +21,8 @@ pub struct Policy {
     pub log_bytes: Option<u64>,
     /// Whether the log beyond that is released even if it is not archived.
     pub allows_gaps: bool,
-    /// Whether another site can continue in the same sink.
-    pub is_shared: bool,
+    /// The kind of its sink.
+    pub kind: SinkKind,
 }
 
 /// Watches one exporter of one partition.
@@ -181,7 +181,10 @@ impl Monitor {
     /// Keeps the archive for an exporter that is behind, or leaves the rest to another site.
     fn protect(&mut self) -> Result<(), String> {
         let orders = self.feed.orders();
-        if !orders.is_enabled || !self.lineage.has_archive() {
+        if !orders.is_enabled
+            || !self.lineage.has_archive()
+            || self.policy.kind == SinkKind::Telemetry
+        {
             return Ok(());
         }
         let (lag, is_failing) = (self.status.lag(), self.status.failure().is_some());
@@ -193,7 +196,7 @@ impl Monitor {
         if !orders.leads || self.status.is_handed_over() {
             return Ok(());
         }
-        if is_behind && self.policy.is_shared && self.lineage.is_superseded()? {
+        if is_behind && self.policy.kind.is_shared() && self.lineage.is_superseded()? {
             self.status.hand_over();
             return Ok(());
         }

@@ -12,6 +12,9 @@ pub enum SinkKind {
     /// A receiver of records that shows nothing of its contents.
     #[default]
     Stream,
+    /// A collector that is sent to in the background. What it does not take is dropped, so it needs
+    /// nothing from the backup store.
+    Telemetry,
     /// A database that keeps the records of all timelines, and its position.
     Records,
     /// A database that keeps the current rows of one timeline, and its position.
@@ -24,9 +27,9 @@ impl SinkKind {
         matches!(self, SinkKind::Records | SinkKind::Rows)
     }
 
-    /// Whether a copy of the cluster would write to the same sink.
+    /// Whether a copy of the cluster would write to the same sink, and so must not.
     pub const fn is_shared(self) -> bool {
-        !matches!(self, SinkKind::Files)
+        !matches!(self, SinkKind::Files | SinkKind::Telemetry)
     }
 }
 

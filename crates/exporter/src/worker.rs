@@ -21,7 +21,8 @@ use crate::position::Saved;
 use crate::replicas::{OtherReplicas, Replicas};
 use crate::status::time_since;
 use crate::{
-    Checkpoint, CommittedLog, Election, ExportError, Exported, Exporter, Filter, Progress, Status,
+    Checkpoint, CommittedLog, Election, ExportError, Exported, Exporter, Filter, Progress,
+    SinkKind, Status,
 };
 
 /// Source of the records.
@@ -384,7 +385,8 @@ impl Worker {
             return Some(self.flush_interval.saturating_sub(since));
         }
         // Only a flush notices that a sink was restored or emptied. It is also the heartbeat.
-        let checks = self.past.sink.is_some() && self.past.ahead.is_none();
+        let checks = self.past.sink.is_some() && self.past.ahead.is_none()
+            || self.exporter.kind() == SinkKind::Telemetry;
         checks.then(|| crate::limits::SINK_CHECK.saturating_sub(since))
     }
 
@@ -431,9 +433,12 @@ impl Worker {
         self.write_down(saved, exported)?;
         self.exporter.acknowledged(mark)?;
         self.release(exported);
-        // A sink may accept its position and still refuse records.
-        let works = has_advanced || self.past.sink.is_none() || self.status.lag().records == 0;
-        if (works || phase == Phase::Paused) && self.status.set_failure(None).is_some() {
+        // A sink may accept a connection or a position, and still refuse records.
+        let works =
+            has_advanced || !self.exporter.kind().is_shared() || self.status.lag().records == 0;
+        if let Some(reason) = self.exporter.outage() {
+            self.status.set_failure(Some(reason));
+        } else if (works || phase == Phase::Paused) && self.status.set_failure(None).is_some() {
             info!("the exporter continues");
         }
         Ok(())

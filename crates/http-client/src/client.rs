@@ -34,11 +34,21 @@ pub struct Client {
 impl Client {
     /// A client whose calls each take at most `timeout`, including the time to connect.
     pub fn new(connector: Connector, timeout: Duration) -> Self {
+        Self::build(connector, timeout, false)
+    }
+
+    /// The same with HTTP/2, which gRPC needs. The server must support it without an upgrade.
+    pub fn http2(connector: Connector, timeout: Duration) -> Self {
+        Self::build(connector, timeout, true)
+    }
+
+    fn build(connector: Connector, timeout: Duration, is_http2: bool) -> Self {
         Self {
             proxies: connector.proxies.clone(),
             pool: legacy::Client::builder(TokioExecutor::new())
                 .pool_timer(TokioTimer::new())
                 .pool_idle_timeout(IDLE_TIMEOUT)
+                .http2_only(is_http2)
                 .build(connector),
             timeout,
         }

@@ -1,4 +1,4 @@
-//! The HTTP/1.1 client for object stores, identity providers and the command line.
+//! The HTTP client for object stores, identity providers, exporters and the command line.
 //!
 //! Owns outgoing connections, proxy rules, timeouts and the size limit of responses. The caller
 //! chooses the trusted authorities and the client certificate with a [`Tls`].

@@ -40,7 +40,7 @@ const LEVELS: &[&[&str]] = &[
         "transport",
         "record",
     ],
-    &["partition", "data-dir", "opensearch", "postgres"],
+    &["partition", "data-dir", "opensearch", "postgres", "traces"],
     &["gateway", "management", "raft", "standby"],
     &["backup-service"],
     &["consumers", "recovery"],

@@ -338,7 +338,7 @@ fn hosts(given: &Parameters) -> Result<Vec<(String, u16)>, String> {
         .collect()
 }
 
-fn decode(text: &str) -> Result<String, String> {
+pub(super) fn decode(text: &str) -> Result<String, String> {
     let invalid = || "it has an invalid escape; write % as %25".to_owned();
     let mut parts = text.split('%');
     let mut bytes = Vec::from(parts.next().unwrap_or_default());

@@ -12,6 +12,7 @@ use skep_exporter::{ExportError, Filter, SinkKind, Source, Worker};
 use skep_opensearch::SearchSink;
 use skep_protocol::TimelineName;
 use skep_system::clock::now_ms;
+use skep_traces::{Origin, TraceSink};
 
 use crate::error::StartError;
 
@@ -38,6 +39,7 @@ enum Sink {
         _lock: Option<File>,
     },
     Search(Box<SearchSink>, Duration),
+    Traces(TraceSink),
     /// It reads the index, not the log.
     Rows,
 }
@@ -58,10 +60,15 @@ impl Configured {
                     let sink = sink.map_err(|error| refused(error.to_string()))?;
                     Sink::Search(Box::new(sink), search.flush_interval)
                 }
+                ExporterKind::Traces(traces) => {
+                    let origin = Origin { cluster: &config.cluster_name, node_id: config.node_id };
+                    let sink = TraceSink::start(traces, origin);
+                    Sink::Traces(sink.map_err(|error| refused(error.to_string()))?)
+                }
                 ExporterKind::Postgres(_) => Sink::Rows,
             };
             let hides = config.index.as_ref().is_some_and(|index| !index.hidden_variables.is_empty());
-            if hides && !matches!(sink, Sink::Rows) {
+            if hides && !matches!(sink, Sink::Rows | Sink::Traces(_)) {
                 tracing::warn!(exporter = id, "hiddenVariables does not apply to this exporter: its records contain the values of those variables");
             }
             Ok(Configured { id, sink })
@@ -74,6 +81,7 @@ impl Configured {
         match self.sink {
             Sink::File { .. } => SinkKind::Files,
             Sink::Search(..) => SinkKind::Records,
+            Sink::Traces(_) => SinkKind::Telemetry,
             Sink::Rows => SinkKind::Rows,
         }
     }
@@ -111,6 +119,15 @@ impl Configured {
             Sink::Search(sink, interval) => {
                 let exporter = Box::new(sink.exporter(source.partition));
                 Worker::new(source, exporter, Filter::default(), *interval)
+            }
+            Sink::Traces(sink) => {
+                let interval = skep_traces::limits::FLUSH_INTERVAL;
+                Worker::new(
+                    source,
+                    Box::new(sink.exporter()),
+                    Filter::default(),
+                    interval,
+                )
             }
             Sink::Rows => return None,
         })

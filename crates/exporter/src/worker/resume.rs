@@ -9,7 +9,7 @@ use super::Worker;
 use super::archive::Detour;
 use crate::{
     Available, CheckpointStore, Content, Decider, Decision, Epochs, ExportError, Lineage,
-    ReplayProgress, Resume, SinkPosition, SinkState,
+    ReplayProgress, Resume, SinkKind, SinkPosition, SinkState,
 };
 
 #[derive(Default)]
@@ -96,7 +96,9 @@ impl Worker {
         };
         let (lineage, sink) = (Arc::clone(decider.lineage()), self.exporter.state());
         // Readers recognize a record that two brokers have exported by its timeline.
-        lineage.await_agreement().map_err(ExportError::Archive)?;
+        if self.exporter.kind() != SinkKind::Telemetry {
+            lineage.await_agreement().map_err(ExportError::Archive)?;
+        }
         let own = self.current.position;
         let available = Available {
             after: own,

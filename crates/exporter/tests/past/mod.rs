@@ -266,7 +266,7 @@ fn the_log_is_released_only_if_it_is_archived_or_gaps_are_allowed() {
         let policy = Policy {
             log_bytes: Some(0),
             allows_gaps,
-            is_shared: false,
+            kind: SinkKind::Files,
         };
         Monitor::new(
             Box::new(log.clone()),
@@ -347,7 +347,7 @@ fn monitor(
     let policy = Policy {
         log_bytes: Some(0),
         allows_gaps,
-        is_shared: true,
+        kind: SinkKind::Records,
     };
     Monitor::new(Box::new(log.clone()), watched, Arc::new(archive), policy).check()
 }
@@ -482,7 +482,7 @@ fn an_unverified_position_does_not_shorten_a_gap() {
     let policy = Policy {
         log_bytes: Some(0),
         allows_gaps: true,
-        is_shared: false,
+        kind: SinkKind::Files,
     };
     let mut monitor = Monitor::new(
         Box::new(log.clone()),

@@ -282,7 +282,7 @@ impl Cluster {
             let policy = Policy {
                 log_bytes: Some(0),
                 allows_gaps: true,
-                is_shared: true,
+                kind: self.past.setup.kind,
             };
             let watched = (Arc::new(Feed::new(end.next)), Arc::clone(&process.status));
             if matches!(process.export, Export::Records(_)) {

@@ -52,6 +52,7 @@ fn shown_time(seconds: u64) -> String {
 fn shown_bytes(bytes: u64) -> String {
     match bytes {
         bytes if bytes % (1 << 20) == 0 => format!("{} MiB", with_commas(bytes >> 20)),
+        ..1024 => format!("{bytes} bytes"),
         bytes => format!("{} KiB", with_commas(bytes >> 10)),
     }
 }
