@@ -24,6 +24,7 @@ words_of() {
     node) echo 'Node.js|@camunda8|zeebe-node|c8ctl|oidc-provider' ;;
     java) echo 'Java client|camunda-client-java|Camunda Process Test' ;;
     browser) echo Chromium ;;
+    otlp) echo 'OTLP receiver' ;;
     releases) echo 'earlier build|release [0-9a-f]+' ;;
     *) echo '^$' ;;
     esac
@@ -42,7 +43,7 @@ tests_of() {
 # Fails if a test belongs to no suite: nothing would be installed for it.
 check_reasons() {
     local suite words='^$'
-    for suite in $suites releases; do words+="|\".*($(words_of "$suite"))"; done
+    for suite in $suites otlp releases; do words+="|\".*($(words_of "$suite"))"; done
     needy_tests | grep -vE "$words" >&2 || return 0
     echo "error: these tests name no tool that tests/suites.sh knows. Change the reason, or add the tool there." >&2
     return 1
@@ -63,7 +64,7 @@ obstacle_of() {
     case $1 in
     runner | lints | postgresql | seaweedfs | opensearch) has_conda || missing+=("micromamba, mamba or conda") ;;&
     opensearch) has python3 || missing+=(Python) ;;
-    s3 | emulators | go) toolchain go Go ;;&
+    s3 | emulators | go | otlp) toolchain go Go ;;&
     emulators | node | browser) toolchain npm "Node.js with npm" ;;&
     browser) has chromium-headless-shell || has chromium || is_debian || missing+=(Chromium) ;;
     python) has_venv || has_apt || missing+=("Python with venv") ;;

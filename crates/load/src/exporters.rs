@@ -36,6 +36,8 @@ pub enum Exporter {
     Opensearch,
     /// OpenSearch with all events that are enabled by default, and those of jobs
     OpensearchAll,
+    /// Traces of all instances, over HTTP; needs `tests/install-tools otlp`
+    Traces,
 }
 
 /// A server of `tests/serve-sink`; killed when dropped.
@@ -120,12 +122,14 @@ pub async fn measure(arguments: &ExportersArguments) -> Result<Table, Failure> {
     let servers = Place::new(&arguments.broker)?;
     let mut postgres = Sink::new(&servers, "postgresql", Signal::QUIT, "ready to accept")?;
     let mut search = Sink::new(&servers, "opensearch", Signal::KILL, "into cluster_state")?;
+    let mut collector = Sink::new(&servers, "otlp", Signal::KILL, "ready for spans")?;
     let mut table = Table::default();
     let runs = (0..arguments.runs).flat_map(|_| &arguments.exporter);
     for (run, &exporter) in runs.enumerate() {
         let mut place = Place::new(&arguments.broker)?;
         let mut sink = match exporter {
             Exporter::None => None,
+            Exporter::Traces => Some(&mut collector),
             Exporter::Postgres => Some(&mut postgres),
             Exporter::Opensearch | Exporter::OpensearchAll => Some(&mut search),
         };
@@ -141,6 +145,10 @@ pub async fn measure(arguments: &ExportersArguments) -> Result<Table, Failure> {
 
 /// Adds the exporter, with a schema or an index prefix of this name.
 fn configure(place: &mut Place, exporter: Exporter, port: u16, name: &str) {
+    if exporter == Exporter::Traces {
+        let endpoint = format!("http://127.0.0.1:{port}");
+        return place.set("OTEL_EXPORTER_OTLP_ENDPOINT", &endpoint);
+    }
     let (class, url) = if exporter == Exporter::Postgres {
         place.set("CAMUNDA_DATA_EXPORTERS_SINK_ARGS_SCHEMA", name);
         let url =

@@ -76,5 +76,6 @@ mod sinks;
 mod standby;
 mod starter;
 mod tour;
+mod traces;
 mod upgrade_recovery;
 mod workers;
