@@ -292,7 +292,9 @@ fn certificates(what: &'static str, path: &Path) -> Result<Vec<CertificateDer<'s
 fn unreadable<'a>(what: &'static str, path: &'a Path) -> impl Fn(pem::Error) -> TlsError + 'a {
     move |error| match error {
         pem::Error::NoItemsFound => refused(what, path, &"there is none"),
-        other => refused(what, path, &other),
+        other @ pem::Error::Io(_) => refused(what, path, &other),
+        // The parser's message can quote a line, which may be a key.
+        _ => refused(what, path, &"it is malformed"),
     }
 }
 
