@@ -225,7 +225,7 @@ impl ExporterControl {
                 initialize_from: Some(other),
             } => {
                 let class = |id: &str| {
-                    let config = self.configured(id).filter(|one| one.file().is_none());
+                    let config = self.configured(id).filter(|one| one.is_database());
                     config.map(|one| discriminant(&one.kind))
                 };
                 if class(id).is_some() && class(id) == class(&ExporterConfig::id_of(other)) {

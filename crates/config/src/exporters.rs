@@ -2,26 +2,33 @@
 
 mod arguments;
 mod file;
+mod kafka;
+mod kafka_properties;
+mod kafka_security;
 pub mod postgres;
 mod postgres_url;
 mod search;
 mod search_filter;
 mod traces;
+mod webhook;
 
 use std::collections::BTreeMap;
 
 pub(crate) use self::arguments::Arguments;
 pub use self::file::FileExporterConfig;
+pub use self::kafka::{KafkaConfig, KafkaRoute};
+pub use self::kafka_security::{KafkaSasl, KafkaTls, SaslMechanism};
 pub use self::search::{SearchAuthentication, SearchConfig, SearchProduct, SearchRetention};
 pub use self::search_filter::{NameRules, SearchFilter, VariableRules};
 pub use self::traces::{OtlpProtocol, TracesConfig};
+pub use self::webhook::WebhookConfig;
 use crate::names::{squashed, variable_of};
 use crate::patterns::{EXPORTERS, is_of_secondary_storage};
 use crate::source::ExporterValues;
 use crate::{ConfigError, Source};
 
 /// The classes, for messages.
-const CLASSES: &str = "JsonLinesExporter, PostgresExporter, io.camunda.zeebe.exporter.opensearch.OpensearchExporter or io.camunda.zeebe.exporter.ElasticsearchExporter";
+const CLASSES: &str = "JsonLinesExporter, PostgresExporter, WebhookExporter, io.zeebe.exporters.kafka.KafkaExporter, io.camunda.zeebe.exporter.opensearch.OpensearchExporter or io.camunda.zeebe.exporter.ElasticsearchExporter";
 
 /// Camunda's exporters that only feed its searches.
 const REPLACED_BY_INDEX: [&str; 2] = [
@@ -51,6 +58,10 @@ pub enum ExporterKind {
     Postgres(Box<postgres::PostgresConfig>),
     /// Records in OpenSearch or Elasticsearch.
     Search(Box<SearchConfig>),
+    /// Records in Kafka.
+    Kafka(Box<KafkaConfig>),
+    /// Records posted to a URL.
+    Webhook(Box<WebhookConfig>),
 }
 
 /// What happens when an exporter falls behind and there is no log archive to catch up from.
@@ -109,6 +120,10 @@ fn kind(class: &str, args: &Arguments<'_>) -> Result<Option<ExporterKind>, Confi
             ExporterKind::Search(SearchConfig::read(args, SearchProduct::OpenSearch)?.into())
         }
         "PostgresExporter" => ExporterKind::Postgres(Box::new(postgres::read(args)?)),
+        "io.zeebe.exporters.kafka.KafkaExporter" => {
+            ExporterKind::Kafka(KafkaConfig::read(args)?.into())
+        }
+        "WebhookExporter" => ExporterKind::Webhook(WebhookConfig::read(args)?.into()),
         _ => return Ok(None),
     }))
 }
@@ -137,6 +152,14 @@ impl ExporterConfig {
             ExporterKind::File(file) => Some(file),
             _ => None,
         }
+    }
+
+    /// Whether its sink stores the position itself.
+    pub const fn is_database(&self) -> bool {
+        matches!(
+            self.kind,
+            ExporterKind::Postgres(_) | ExporterKind::Search(_)
+        )
     }
 
     fn check_against(&self, other: &ExporterConfig) -> Result<(), ConfigError> {

@@ -74,6 +74,14 @@ pub(crate) fn is_sensitive(name: &str) -> bool {
     ["pass", "secret", "token", "key", "url", "auth"]
         .iter()
         .any(|part| name.contains(part))
+        || name.ends_with("headers")
+        || name.ends_with("producerconfig")
+}
+
+/// Whether an empty value of an exporter's setting selects no records, and so differs from none.
+pub(crate) fn may_be_empty(name: &str) -> bool {
+    let name = squashed(name);
+    name.starts_with("argsrecords") && (name.ends_with("type") || name.ends_with("topic"))
 }
 
 /// Whether a key or variable configures the database behind Camunda's searches.

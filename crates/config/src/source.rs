@@ -17,7 +17,7 @@ pub(crate) use self::settings::{Origin, Setting};
 use crate::documents::{Document, Format, documents};
 use crate::names::{is_address_of_service, known, relaxed, squashed, variable_of, variables_of};
 use crate::patterns::{
-    is_of_exporter, is_of_secondary_storage, is_read_by_pattern, is_sensitive, spring,
+    is_of_exporter, is_of_secondary_storage, is_read_by_pattern, is_sensitive, may_be_empty, spring,
 };
 use crate::placeholders::{self, Unresolved};
 use crate::properties::{PROPERTIES, Property};
@@ -290,7 +290,7 @@ impl Source {
             for (name, value) in values.iter_mut() {
                 *value = self.resolve(&format!("{prefix}{id}.{name}"), value)?;
             }
-            values.retain(|_, value| !value.trim().is_empty());
+            values.retain(|name, value| !value.trim().is_empty() || may_be_empty(name));
         }
         exporters.retain(|_, values| !values.is_empty());
         Ok(exporters)

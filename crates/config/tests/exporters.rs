@@ -89,10 +89,10 @@ fn invalid_exporter_settings_are_refused_with_advice() {
     for (environment, wanted) in [
         (
             vec![(
-                "ZEEBE_BROKER_EXPORTERS_KAFKA_CLASSNAME",
-                "io.zeebe.exporters.kafka.KafkaExporter",
+                "ZEEBE_BROKER_EXPORTERS_AUDIT_CLASSNAME",
+                "com.example.AuditExporter",
             )],
-            "zeebe.broker.exporters.kafka.className (or ZEEBE_BROKER_EXPORTERS_KAFKA_CLASSNAME in the environment) is 'io.zeebe.exporters.kafka.KafkaExporter', but must be JsonLinesExporter",
+            "zeebe.broker.exporters.audit.className (or ZEEBE_BROKER_EXPORTERS_AUDIT_CLASSNAME in the environment) is 'com.example.AuditExporter', but must be JsonLinesExporter",
         ),
         (
             vec![DIRECTORY],

@@ -45,14 +45,17 @@ pub enum Protocol {
     Http1,
     /// The protocol between the nodes of a cluster.
     Nodes,
+    /// Kafka's, which has no name for ALPN.
+    Kafka,
 }
 
 impl Protocol {
-    fn name(self) -> &'static [u8] {
+    fn names(self) -> Vec<Vec<u8>> {
         match self {
-            Protocol::Http2 => b"h2",
-            Protocol::Http1 => b"http/1.1",
-            Protocol::Nodes => b"skep-node",
+            Protocol::Http2 => vec![b"h2".to_vec()],
+            Protocol::Http1 => vec![b"http/1.1".to_vec()],
+            Protocol::Nodes => vec![b"skep-node".to_vec()],
+            Protocol::Kafka => Vec::new(),
         }
     }
 }
@@ -135,7 +138,7 @@ impl Acceptor {
             None => builder.with_no_client_auth(),
         };
         let mut config = builder.with_single_cert(chain, secret).map_err(unusable)?;
-        config.alpn_protocols = vec![protocol.name().to_vec()];
+        config.alpn_protocols = protocol.names();
         Ok(TlsAcceptor::from(Arc::new(config)))
     }
 }
@@ -226,7 +229,7 @@ impl Connector {
             }
             None => builder.with_no_client_auth(),
         };
-        config.alpn_protocols = vec![protocol.name().to_vec()];
+        config.alpn_protocols = protocol.names();
         Ok(TlsConnector::from(Arc::new(config)))
     }
 }

@@ -40,7 +40,7 @@ impl Preface {
         let read = &self.bytes[..self.read];
         match protocol {
             Protocol::Http2 => read.len() == BYTES || !PREFACE.starts_with(read),
-            Protocol::Http1 | Protocol::Nodes => !read.is_empty(),
+            Protocol::Http1 | Protocol::Nodes | Protocol::Kafka => !read.is_empty(),
         }
     }
 

@@ -40,7 +40,16 @@ const LEVELS: &[&[&str]] = &[
         "transport",
         "record",
     ],
-    &["partition", "data-dir", "opensearch", "postgres", "traces"],
+    &[
+        "partition",
+        "data-dir",
+        "opensearch",
+        "postgres",
+        "push",
+        "kafka",
+        "webhook",
+        "traces",
+    ],
     &["gateway", "management", "raft", "standby"],
     &["backup-service"],
     &["consumers", "recovery"],
@@ -74,6 +83,8 @@ const WITHIN_A_LEVEL: &[(&str, &str)] = &[
     ("blob", "http-client"),
     ("log", "histogram"),
     ("index", "exporter"),
+    ("kafka", "push"),
+    ("webhook", "push"),
 ];
 
 /// Libraries with the crates that may use them: mostly one, and for gRPC also those that are
@@ -82,6 +93,7 @@ const OWNERS: &[(&str, &[&str])] = &[
     ("lsm-tree", &["store"]),
     ("openraft", &["raft"]),
     ("tokio-postgres", &["postgres"]),
+    ("rskafka", &["kafka"]),
     ("object_store", &["blob"]),
     ("axum", &["management", "gateway", "tls"]),
     ("hyper", &["http-client", "tls", "load"]),

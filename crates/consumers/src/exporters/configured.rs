@@ -9,10 +9,14 @@ use skep_config::{BrokerConfig, ExporterKind, FileExporterConfig};
 use skep_data_dir::lock_within;
 use skep_exporter::file::{FileExporter, FileOptions};
 use skep_exporter::{ExportError, Filter, SinkKind, Source, Worker};
+
+use skep_kafka::KafkaSink;
 use skep_opensearch::SearchSink;
 use skep_protocol::TimelineName;
+use skep_push::{ArgumentError, Origin, PushExporter, PushSink};
 use skep_system::clock::now_ms;
-use skep_traces::{Origin, TraceSink};
+use skep_traces::TraceSink;
+use skep_webhook::WebhookSink;
 
 use crate::error::StartError;
 
@@ -40,6 +44,7 @@ enum Sink {
     },
     Search(Box<SearchSink>, Duration),
     Traces(TraceSink),
+    Push(Box<dyn PushSink>, Duration),
     /// It reads the index, not the log.
     Rows,
 }
@@ -61,9 +66,15 @@ impl Configured {
                     Sink::Search(Box::new(sink), search.flush_interval)
                 }
                 ExporterKind::Traces(traces) => {
-                    let origin = Origin { cluster: &config.cluster_name, node_id: config.node_id };
+                    let origin = skep_traces::Origin { cluster: &config.cluster_name, node_id: config.node_id };
                     let sink = TraceSink::start(traces, origin);
                     Sink::Traces(sink.map_err(|error| refused(error.to_string()))?)
+                }
+                ExporterKind::Kafka(kafka) => {
+                    push(KafkaSink::new(kafka), kafka.flush_interval).map_err(refused)?
+                }
+                ExporterKind::Webhook(hook) => {
+                    push(WebhookSink::new(hook), hook.flush_interval).map_err(refused)?
                 }
                 ExporterKind::Postgres(_) => Sink::Rows,
             };
@@ -81,6 +92,7 @@ impl Configured {
         match self.sink {
             Sink::File { .. } => SinkKind::Files,
             Sink::Search(..) => SinkKind::Records,
+            Sink::Push(..) => SinkKind::Stream,
             Sink::Traces(_) => SinkKind::Telemetry,
             Sink::Rows => SinkKind::Rows,
         }
@@ -129,9 +141,32 @@ impl Configured {
                     interval,
                 )
             }
+            Sink::Push(sink, interval) => {
+                let origin = Origin {
+                    exporter: self.id.clone(),
+                    partition: source.partition,
+                    broker_version: RECORDS_VERSION,
+                    timeline,
+                };
+                let exporter = PushExporter::new(origin, sink.destination(source.partition));
+                Worker::new(
+                    source,
+                    Box::new(exporter),
+                    PushExporter::filter(),
+                    *interval,
+                )
+            }
             Sink::Rows => return None,
         })
     }
+}
+
+fn push(
+    sink: Result<impl PushSink + 'static, ArgumentError>,
+    interval: Duration,
+) -> Result<Sink, String> {
+    let sink = sink.map_err(|error| error.to_string())?;
+    Ok(Sink::Push(Box::new(sink), interval))
 }
 
 fn files(

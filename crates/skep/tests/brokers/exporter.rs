@@ -358,7 +358,7 @@ fn invalid_exporter_is_refused_at_start_with_advice() {
         place.set(&format!("ZEEBE_BROKER_EXPORTERS_FILE_{name}"), value);
         place.fails(&["broker"])
     };
-    let (code, text) = start("CLASSNAME", "io.zeebe.exporters.kafka.KafkaExporter");
+    let (code, text) = start("CLASSNAME", "io.zeebe.hazelcast.exporter.HazelcastExporter");
     assert_eq!(code, 2);
     assert!(text.contains("must be JsonLinesExporter"), "{text}");
     let (code, text) = start("ARGS_VALUETYPES", "JOB,WORK");

@@ -1,0 +1,146 @@
+//! TLS and SASL in the Kafka exporter's `producer.config`.
+//!
+//! **Invariant**: a security property that would have no effect is refused.
+
+use std::path::PathBuf;
+
+use super::kafka_properties::{Properties, unescape};
+use crate::{ConfigError, Secret};
+
+/// The PEM files for TLS.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KafkaTls {
+    /// Trusted certificate authorities; without it, the system's.
+    pub truststore: Option<PathBuf>,
+    /// The client's certificate chain and its unencrypted key.
+    pub keystore: Option<PathBuf>,
+}
+
+/// The credentials for SASL.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KafkaSasl {
+    /// How they are presented.
+    pub mechanism: SaslMechanism,
+    /// The user's name.
+    pub user: String,
+    /// The user's password.
+    pub password: Secret,
+}
+
+/// A supported value of `sasl.mechanism`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SaslMechanism {
+    /// `PLAIN`
+    Plain,
+    /// `SCRAM-SHA-256`
+    ScramSha256,
+    /// `SCRAM-SHA-512`
+    ScramSha512,
+}
+
+/// Takes the supported security properties.
+pub(super) fn security(
+    properties: &mut Properties<'_>,
+) -> Result<(Option<KafkaTls>, Option<KafkaSasl>), ConfigError> {
+    let expected = "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
+    let protocol = properties.parse("security.protocol", expected, |text| {
+        let protocols = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
+        let mut protocols = protocols.into_iter();
+        protocols.find(|one| one.eq_ignore_ascii_case(text))
+    })?;
+    let protocol = protocol.unwrap_or("PLAINTEXT");
+    let (has_tls, has_sasl) = (protocol.ends_with("SSL"), protocol.starts_with("SASL"));
+    for (is_used, prefix) in [(has_tls, "ssl."), (has_sasl, "sasl.")] {
+        if let Some(name) = properties.first_below(prefix).filter(|_| !is_used) {
+            return Err(properties.error(&format!(
+                "{name} has no effect while security.protocol is {protocol}. Change that, or remove it"
+            )));
+        }
+    }
+    Ok((
+        has_tls.then(|| tls(properties)).transpose()?,
+        has_sasl.then(|| sasl(properties)).transpose()?,
+    ))
+}
+
+fn tls(properties: &mut Properties<'_>) -> Result<KafkaTls, ConfigError> {
+    let name = "ssl.endpoint.identification.algorithm";
+    properties.parse(name, "https: host names are always verified", |text| {
+        text.eq_ignore_ascii_case("https").then_some(())
+    })?;
+    Ok(KafkaTls {
+        truststore: store(properties, "ssl.truststore")?,
+        keystore: store(properties, "ssl.keystore")?,
+    })
+}
+
+fn store(properties: &mut Properties<'_>, name: &str) -> Result<Option<PathBuf>, ConfigError> {
+    const PEM: &str = "PEM. Convert a JKS or PKCS12 store with keytool or openssl";
+    let kind = properties.parse(&format!("{name}.type"), PEM, |text| {
+        text.eq_ignore_ascii_case("PEM").then_some(())
+    })?;
+    let path = properties.parse(&format!("{name}.location"), "a file", |text| {
+        (!text.is_empty()).then(|| PathBuf::from(text))
+    })?;
+    match (kind, path) {
+        (None, Some(_)) => Err(properties.error(&format!("{name}.type must be {PEM}"))),
+        (Some(()), None) => Err(properties.error(&format!(
+            "{name}.type needs a file in {name}.location; certificates and keys in the text are not supported"
+        ))),
+        (_, path) => Ok(path),
+    }
+}
+
+fn sasl(properties: &mut Properties<'_>) -> Result<KafkaSasl, ConfigError> {
+    const MECHANISMS: &str = "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512";
+    const LOGIN: &str = r#"PlainLoginModule or ScramLoginModule, followed by: required username="..." password="...";"#;
+    let mechanism = properties.parse("sasl.mechanism", MECHANISMS, |text| match text {
+        "PLAIN" => Some(SaslMechanism::Plain),
+        "SCRAM-SHA-256" => Some(SaslMechanism::ScramSha256),
+        "SCRAM-SHA-512" => Some(SaslMechanism::ScramSha512),
+        _ => None,
+    })?;
+    let mechanism = mechanism
+        .ok_or_else(|| properties.error(&format!("set sasl.mechanism to {MECHANISMS}")))?;
+    let sasl = properties.parse("sasl.jaas.config", LOGIN, |text| login(mechanism, text))?;
+    sasl.ok_or_else(|| properties.error(&format!("set sasl.jaas.config to {LOGIN}")))
+}
+
+/// Reads `MODULE FLAG username="…" password="…";`.
+fn login(mechanism: SaslMechanism, text: &str) -> Option<KafkaSasl> {
+    let (module, rest) = text.strip_suffix(';')?.split_once(char::is_whitespace)?;
+    let (flag, mut rest) = rest.trim().split_once(char::is_whitespace)?;
+    let is_known = ["PlainLoginModule", "ScramLoginModule"].contains(&module.rsplit('.').next()?)
+        && ["required", "requisite", "sufficient", "optional"].contains(&&*flag.to_lowercase());
+    let (mut user, mut password) = (None, None);
+    while !rest.is_empty() {
+        let (name, after) = rest.split_once('=')?;
+        let (value, after) = word(after.trim_start())?;
+        match name.trim() {
+            "username" => user = Some(value),
+            "password" => password = Some(Secret::new(&value)),
+            _ => return None,
+        }
+        rest = after;
+    }
+    is_known.then_some(KafkaSasl {
+        mechanism,
+        user: user?,
+        password: password?,
+    })
+}
+
+/// The first word, which may be quoted, and the text after it.
+fn word(text: &str) -> Option<(String, &str)> {
+    let Some(quoted) = text.strip_prefix(['"', '\'']) else {
+        let (word, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
+        return Some((word.to_owned(), rest));
+    };
+    let mut is_escaped = false;
+    let end = quoted.find(|c: char| {
+        let is_end = !is_escaped && text.starts_with(c);
+        is_escaped = !is_escaped && c == '\\';
+        is_end
+    })?;
+    Some((unescape(&quoted[..end])?, &quoted[end + 1..]))
+}
