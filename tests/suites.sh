@@ -2,10 +2,11 @@
 # The suites of tests that need more than Rust: which tests belong to each, and what it needs of the
 # machine. A test joins a suite by the reason of its #[ignore]. ./test and install-tools read this.
 
-suites="lints disks postgresql opensearch seaweedfs s3 emulators haproxy nginx promtool python go node java browser"
+suites="lints disks postgresql opensearch kafka seaweedfs s3 emulators haproxy nginx promtool python go node java browser"
 # Exhaustive repetitions of what other tests try at random. The suite `releases` is left to the campaign too.
 campaign_only="role_changes_survive_a_fault_at_each_write"
 campaign_only+=" real_server_shows_losses_and_nothing_else"
+campaign_only+=" kafka_and_webhook_agree_with_files_after_faults"
 # What the default filter of .config/nextest.toml excludes.
 not_tests="write_until_killed write_with_a_limit write_the_golden_store level_2_release_"
 
@@ -14,6 +15,7 @@ words_of() {
     case $1 in
     postgresql) echo PostgreSQL ;;
     opensearch) echo OpenSearch ;;
+    kafka) echo Kafka ;;
     seaweedfs) echo SeaweedFS ;;
     s3) echo 'versitygw|S3 server' ;;
     emulators) echo emulator ;;
@@ -67,8 +69,8 @@ obstacle_of() {
     s3 | emulators | go | otlp) toolchain go Go ;;&
     emulators | node | browser) toolchain npm "Node.js with npm" ;;&
     browser) has chromium-headless-shell || has chromium || is_debian || missing+=(Chromium) ;;
-    python) has_venv || has_apt || missing+=("Python with venv") ;;
-    java | elasticsearch) toolchain javac "a JDK" && toolchain mvn Maven ;;
+    python | kafka) has_venv || has_apt || missing+=("Python with venv") ;;&
+    java | elasticsearch | kafka) toolchain javac "a JDK" && toolchain mvn Maven ;;
     haproxy) PATH=/usr/sbin:/usr/bin has haproxy || is_debian_like || missing+=(HAProxy) ;;
     nginx) PATH=/usr/sbin:/usr/bin has nginx || is_debian_like || has_conda || missing+=(nginx) ;;
     promtool) has promtool || is_debian_like || missing+=("Prometheus's promtool") ;;

@@ -10,6 +10,7 @@ mod lineage;
 mod opensearch;
 mod opensearch_sites;
 mod postgres_guide;
+mod pushed;
 mod random;
 mod rows;
 mod servers;

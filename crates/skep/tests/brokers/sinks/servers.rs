@@ -26,8 +26,8 @@ pub fn eventually<T>(mut check: impl FnMut() -> Result<T, String>) -> T {
 }
 
 /// A server's process and data; killed when dropped.
-struct Server {
-    arguments: Vec<String>,
+pub(super) struct Server {
+    pub arguments: Vec<String>,
     /// Ends the server and its children without a clean shutdown.
     signal: &'static str,
     child: Option<Child>,
@@ -35,7 +35,7 @@ struct Server {
 }
 
 impl Server {
-    fn new(kind: &str, port: u16, signal: &'static str) -> Server {
+    pub fn new(kind: &str, port: u16, signal: &'static str) -> Server {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().display().to_string();
         Server {
@@ -46,7 +46,7 @@ impl Server {
         }
     }
 
-    fn start(&mut self, is_ready: impl Fn() -> bool) {
+    pub fn start(&mut self, is_ready: impl Fn() -> bool) {
         self.kill();
         let path = self.directory.path().join("log");
         let log = File::create(&path).unwrap();
@@ -61,7 +61,7 @@ impl Server {
         });
     }
 
-    fn kill(&mut self) {
+    pub fn kill(&mut self) {
         if let Some(mut child) = self.child.take()
             && child.try_wait().unwrap().is_none()
         {

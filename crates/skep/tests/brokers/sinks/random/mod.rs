@@ -7,6 +7,7 @@
 #[path = "../../../../../engine/tests/conformance/random/blocks.rs"]
 mod blocks;
 mod documents;
+mod pushed;
 mod rows;
 mod work;
 
