@@ -13,7 +13,7 @@ use serde_json::Value;
 use tokio::time::sleep;
 
 use crate::ExportersArguments;
-use crate::broker::{Broker, Place, free_port};
+use crate::broker::{Broker, Place};
 use crate::clients::Clients;
 use crate::content::TASK;
 use crate::failure::Failure;
@@ -38,6 +38,14 @@ pub enum Exporter {
     OpensearchAll,
     /// Traces of all instances, over HTTP; needs `tests/install-tools otlp`
     Traces,
+    /// Kafka with all records
+    Kafka,
+    /// Kafka with events only, as in the sample configuration of the community's exporter
+    KafkaEvents,
+    /// A webhook with all records
+    Webhook,
+    /// A webhook with the events of incidents
+    WebhookIncidents,
 }
 
 /// A server of `tests/serve-sink`; killed when dropped.
@@ -63,7 +71,9 @@ impl Sink {
             kind,
             signal,
             ready,
-            port: free_port()?,
+            // Kafka needs the next one too.
+            port: skep_ports::free_port_block(2)
+                .map_err(|error| Failure::io("find free ports", error))?,
             directory: place.file(kind),
             child: None,
         })
@@ -123,6 +133,8 @@ pub async fn measure(arguments: &ExportersArguments) -> Result<Table, Failure> {
     let mut postgres = Sink::new(&servers, "postgresql", Signal::QUIT, "ready to accept")?;
     let mut search = Sink::new(&servers, "opensearch", Signal::KILL, "into cluster_state")?;
     let mut collector = Sink::new(&servers, "otlp", Signal::KILL, "ready for spans")?;
+    let mut kafka = Sink::new(&servers, "kafka", Signal::KILL, "Kafka Server started")?;
+    let mut webhook = Sink::new(&servers, "webhook", Signal::KILL, "listening")?;
     let mut table = Table::default();
     let runs = (0..arguments.runs).flat_map(|_| &arguments.exporter);
     for (run, &exporter) in runs.enumerate() {
@@ -132,6 +144,8 @@ pub async fn measure(arguments: &ExportersArguments) -> Result<Table, Failure> {
             Exporter::Traces => Some(&mut collector),
             Exporter::Postgres => Some(&mut postgres),
             Exporter::Opensearch | Exporter::OpensearchAll => Some(&mut search),
+            Exporter::Kafka | Exporter::KafkaEvents => Some(&mut kafka),
+            Exporter::Webhook | Exporter::WebhookIncidents => Some(&mut webhook),
         };
         if let Some(sink) = &mut sink {
             sink.start().await?;
@@ -143,12 +157,53 @@ pub async fn measure(arguments: &ExportersArguments) -> Result<Table, Failure> {
     Ok(table)
 }
 
-/// Adds the exporter, with a schema or an index prefix of this name.
+/// Adds the exporter, with a schema, an index prefix or a topic of this name.
 fn configure(place: &mut Place, exporter: Exporter, port: u16, name: &str) {
-    if exporter == Exporter::Traces {
-        let endpoint = format!("http://127.0.0.1:{port}");
-        return place.set("OTEL_EXPORTER_OTLP_ENDPOINT", &endpoint);
+    match exporter {
+        Exporter::Traces => place.set(
+            "OTEL_EXPORTER_OTLP_ENDPOINT",
+            &format!("http://127.0.0.1:{port}"),
+        ),
+        Exporter::Kafka | Exporter::KafkaEvents => {
+            place.set(
+                "CAMUNDA_DATA_EXPORTERS_SINK_CLASSNAME",
+                "io.zeebe.exporters.kafka.KafkaExporter",
+            );
+            place.set(
+                "CAMUNDA_DATA_EXPORTERS_SINK_ARGS_PRODUCER_SERVERS",
+                &format!("127.0.0.1:{port}"),
+            );
+            place.set(
+                "CAMUNDA_DATA_EXPORTERS_SINK_ARGS_RECORDS_DEFAULTS_TOPIC",
+                name,
+            );
+            if exporter == Exporter::KafkaEvents {
+                place.set(
+                    "CAMUNDA_DATA_EXPORTERS_SINK_ARGS_RECORDS_DEFAULTS_TYPE",
+                    "event",
+                );
+            }
+        }
+        Exporter::Webhook | Exporter::WebhookIncidents => {
+            place.set("CAMUNDA_DATA_EXPORTERS_SINK_CLASSNAME", "WebhookExporter");
+            place.set(
+                "CAMUNDA_DATA_EXPORTERS_SINK_ARGS_URL",
+                &format!("http://127.0.0.1:{port}/"),
+            );
+            place.set(
+                "CAMUNDA_DATA_EXPORTERS_SINK_ARGS_SECRET",
+                "whsec_Zm9yIG1lYXN1cmVtZW50cywgbm8gc2VjcmV0",
+            );
+            if exporter == Exporter::WebhookIncidents {
+                place.set("CAMUNDA_DATA_EXPORTERS_SINK_ARGS_RECORDTYPES", "EVENT");
+                place.set("CAMUNDA_DATA_EXPORTERS_SINK_ARGS_VALUETYPES", "INCIDENT");
+            }
+        }
+        _ => configure_database(place, exporter, port, name),
     }
+}
+
+fn configure_database(place: &mut Place, exporter: Exporter, port: u16, name: &str) {
     let (class, url) = if exporter == Exporter::Postgres {
         place.set("CAMUNDA_DATA_EXPORTERS_SINK_ARGS_SCHEMA", name);
         let url =

@@ -81,7 +81,7 @@ Examples:
   skep-load throughput --brokers 3             the same with three replicas of every partition
   skep-load failover --brokers 3               a leader is killed: time until its partition accepts commands
   skep-load standby --gigabytes 5              a standby's lag and CPU time, switchovers and promotions
-  skep-load exporters                          CPU time and lag with PostgreSQL and OpenSearch
+  skep-load exporters                          CPU time and lag with databases, Kafka and webhooks
 
 Every command starts its own brokers in a temporary directory below --directory. Let nothing else
 run meanwhile.
