@@ -347,10 +347,17 @@ impl Worker {
         let unreadable = |source| ExportError::Entry { index, source };
         let behind = self.counts_records.then(|| time_since(header.time));
         let need = |record_type, intent| self.needs.of(record_type, intent);
-        let is_new = self.past.ahead.is_none();
+        // A position that the sink's contents have lowered has no time, and may be within a batch.
+        let lowered = self
+            .past
+            .sink
+            .filter(|sink| self.past.ahead.is_some() && sink.time == 0);
+        let after = lowered.map_or(after, |sink| after.max(sink.position));
+        let mut is_new = self.past.ahead.is_none();
         let mut position = Position(header.first_position.0 - 1);
         while let Some((intent, record)) = records.next(need).map_err(unreadable)? {
             position = position.next();
+            is_new |= lowered.is_some() && position > after;
             if self.counts_records && is_new {
                 self.status.count(intent.value_type(), record.and(behind));
             }

@@ -6,8 +6,8 @@ use http::Method;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::RawValue;
-use skep_exporter::Owner;
-use skep_protocol::PartitionId;
+use skep_exporter::{Claim, Epochs, Owner};
+use skep_protocol::{PartitionId, Position};
 
 use crate::error::{Result, SearchError};
 use crate::ledger::Ledger;
@@ -30,6 +30,9 @@ pub(crate) struct State {
     /// The timelines that `exported` has had before, the latest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier: Vec<u64>,
+    /// The position up to which the sink has the records of each of them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reached: Vec<(u64, i64)>,
     /// Changes together with `exported`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Origin>,
@@ -46,6 +49,9 @@ pub(crate) struct State {
     /// The position that `exported` had before a loss lowered it, until it is there again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repeats_until: Option<i64>,
+    /// The stored position, until a lowered one has replaced it.
+    #[serde(skip)]
+    pub lowered_from: Option<i64>,
 }
 
 /// The log from which the records came.
@@ -59,22 +65,21 @@ pub(crate) struct Origin {
 }
 
 impl State {
-    pub fn claim(&self) -> Option<skep_exporter::Claim> {
-        let (timeline, position, time) = self.exported?;
+    pub fn claim(&self) -> Option<Claim> {
+        let (timeline, complete, time) = self.exported?;
         let origin = self.origin.as_ref();
-        let position = skep_protocol::Position(position);
-        Some(skep_exporter::Claim {
+        let earlier = self.earlier.iter().map(|id| {
+            let reached = self.reached.iter().find(|one| one.0 == *id);
+            (*id, Position(reached.map_or(0, |one| one.1)))
+        });
+        Some(Claim {
             timeline: Some(timeline),
-            position,
-            complete: position,
+            position: Position(self.lowered_from.unwrap_or(complete)),
+            complete: Position(complete),
             time,
-            earlier: self
-                .earlier
-                .iter()
-                .map(|id| (*id, skep_protocol::Position(0)))
-                .collect(),
+            earlier: earlier.collect(),
             epochs: origin
-                .map(|one| skep_exporter::Epochs::from_numbers(&one.epochs))
+                .map(|one| Epochs::from_numbers(&one.epochs))
                 .unwrap_or_default(),
             heartbeat: origin.map_or(0, |one| one.heartbeat),
         })
@@ -91,8 +96,12 @@ impl State {
 
     /// Goes back to the position after which records are lost.
     pub fn lower(&mut self, to: i64) {
+        self.reached
+            .iter_mut()
+            .for_each(|one| one.1 = one.1.min(to.max(0)));
         if let Some((_, position, time)) = self.exported.as_mut().filter(|at| at.1 > to) {
             self.repeats_until = self.repeats_until.max(Some(*position));
+            self.lowered_from = Some(*position);
             (*position, *time) = (to.max(0), 0);
         }
     }
@@ -100,12 +109,15 @@ impl State {
     /// Moves the position, and remembers a timeline that it leaves.
     pub fn advance(&mut self, next: (u64, i64, i64)) {
         self.repeats_until.take_if(|until| *until <= next.1);
-        if let Some((left, ..)) = self.exported.replace(next).filter(|at| at.0 != next.0) {
+        self.lowered_from = None;
+        if let Some((left, at, _)) = self.exported.replace(next).filter(|at| at.0 != next.0) {
+            self.reached.push((left, at));
             self.earlier.retain(|id| *id != next.0);
             self.earlier.insert(0, left);
             if self.earlier.len() > EARLIER_TIMELINES_MAX {
                 self.earlier.remove(EARLIER_TIMELINES_MAX - 1);
             }
+            self.reached.retain(|one| self.earlier.contains(&one.0));
         }
     }
 }

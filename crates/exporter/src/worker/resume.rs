@@ -73,9 +73,15 @@ impl Worker {
             return Ok(());
         }
         // It may have run on another replica, whose checkpoint has not arrived yet.
-        if let Some(progress) = self.replicas.position().filter(|at| !at.is_inherited()) {
+        let found = self.replicas.position();
+        if let Some(progress) = found.filter(|at| !at.is_inherited()) {
             self.status.edit(|own| own.lower_start(Position(0)));
             return self.take_over(progress, progress.position);
+        }
+        // A replica that began empty does not know where a restored log begins.
+        if let Some(progress) = found.filter(|_| self.saved.progress.position == Position(0)) {
+            self.status.commit(|own| own.progress = Some(progress))?;
+            self.saved.progress = progress;
         }
         match &self.past.decider {
             // Without the last record, more are repeated.

@@ -209,6 +209,21 @@ fn export_continues_at_the_position_of_the_sink() {
 }
 
 #[test]
+fn a_lowered_position_may_be_within_a_batch() {
+    for position in [3, 7, 8] {
+        let (place, log, archive) = written();
+        let (mut worker, sink) = with_sink(&place, &log, archive, (7, position, 0));
+        worker.open().unwrap();
+        drain(&mut worker, &log).unwrap();
+        assert_eq!(
+            sink.0.lock().unwrap().records,
+            Vec::from_iter(position + 1..=10)
+        );
+        assert_eq!(sink.position().unwrap().position, Position(10));
+    }
+}
+
+#[test]
 fn a_paused_exporter_keeps_its_heartbeat() {
     let (place, log, archive) = written();
     let (mut worker, sink) = with_sink(&place, &log, archive, (7, 6, 0));

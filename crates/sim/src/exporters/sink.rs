@@ -63,6 +63,10 @@ impl Sink {
         let mut claim = self.claim.clone();
         if let Some((claim, hole)) = claim.as_mut().zip(self.holes.first()) {
             claim.complete = claim.complete.min(Position(hole.0 - 1));
+            claim
+                .earlier
+                .iter_mut()
+                .for_each(|one| one.1 = one.1.min(Position(hole.0 - 1)));
         }
         Ok(SinkState { claim, owner: None })
     }
