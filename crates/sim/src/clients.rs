@@ -406,6 +406,7 @@ impl World {
             _ => String::new(),
         };
         let message = values::Message {
+            trace_parent: None,
             name: name.to_owned(),
             correlation_key: correlation_key.to_owned(),
             message_id,

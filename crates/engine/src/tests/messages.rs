@@ -28,6 +28,7 @@ struct Side {
 
 fn message(name: &str, id: &str, time_to_live: i64) -> values::Message {
     values::Message {
+        trace_parent: None,
         name: name.to_owned(),
         correlation_key: correlation_key(),
         message_id: id.to_owned(),

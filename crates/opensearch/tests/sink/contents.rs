@@ -166,7 +166,7 @@ fn snapshot_with_newer_positions(log: &mut Log) {
     // The broker has not noticed anything yet.
     log.export(8..=9);
     assert_eq!(log.verified(), 4);
-    assert_eq!(log.exporter.sink_position().unwrap().time, 0);
+    assert_eq!(log.exporter.state().claim.unwrap().time, 0);
     // An interrupted catch-up continues.
     log.export(5..=5);
     assert_eq!(log.verified(), 5);

@@ -1,6 +1,7 @@
-//! Exporters to real PostgreSQL and OpenSearch servers.
+//! Exporters to real servers.
 
 mod archived;
+mod checkpoints;
 pub mod control;
 mod epochs;
 mod file_recovery;
