@@ -7,7 +7,7 @@ use skep_cluster::record::RecordService;
 use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
-use skep_system::shutdown::{requested, unless};
+use skep_system::shutdown::requested;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
@@ -37,8 +37,5 @@ pub fn open(
 
 /// Exchanges their state with the other brokers until `stopped`.
 pub fn start(control: &Arc<ExporterControl>, stopped: &watch::Receiver<bool>) -> JoinHandle<()> {
-    let running = unless(requested(stopped.clone()), Arc::clone(control).run());
-    tokio::spawn(async {
-        running.await;
-    })
+    tokio::spawn(Arc::clone(control).run(requested(stopped.clone())))
 }

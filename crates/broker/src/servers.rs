@@ -341,10 +341,7 @@ fn gateway_config(
         tenant_limits: NonZeroU32::new(config.security.tenant_rate_limit)
             .map(|limit| Arc::new(TenantLimits::new(limit))),
         console: config.rest.as_ref().is_some_and(|rest| rest.console),
-        mcp: config.rest.as_ref().filter(|rest| rest.mcp).map(|rest| {
-            let is_tls = rest.tls.is_some();
-            skep_gateway::McpConfig { is_tls }
-        }),
+        mcp: config.mcp_has_tls().map(skep_gateway::McpConfig::new),
         documents: config.documents.clone(),
         max_document_size: config.max_document_bytes,
         unowned_documents_need_hash: config.unowned_documents_need_hash,

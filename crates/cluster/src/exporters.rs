@@ -26,6 +26,7 @@ use skep_consumers::exporters::{Exporters, Seen};
 use skep_exporter::ListedGap;
 use skep_record::{ExportingPhase, Register, Switches};
 use skep_system::clock::now_ms;
+use skep_system::shutdown::unless;
 use tokio::sync::Mutex;
 use tracing::info;
 
@@ -189,8 +190,12 @@ impl ExporterControl {
         })
     }
 
-    /// Records the end of replays, and keeps brokers of earlier releases up to date. Never returns.
-    pub async fn run(self: Arc<Self>) {
+    /// Records the end of replays, and keeps brokers of earlier releases up to date, until `stop`.
+    pub async fn run(self: Arc<Self>, stop: impl Future<Output = ()>) {
+        unless(stop, self.synchronize()).await;
+    }
+
+    async fn synchronize(&self) {
         let mut agreed = None;
         loop {
             let changed = self.register.changed();

@@ -127,6 +127,14 @@ pub struct LongPolling {
     pub min_empty_responses: u32,
 }
 
+impl GatewayListenConfig {
+    /// Whether the port of the MCP servers uses TLS; `None` if they are off.
+    pub fn mcp_has_tls(&self) -> Option<bool> {
+        let rest = self.rest.as_ref().filter(|rest| rest.mcp)?;
+        Some(rest.tls.is_some())
+    }
+}
+
 impl BrokerConfig {
     /// Reads and checks all settings.
     pub fn from_source(source: &Source) -> Result<BrokerConfig, ConfigError> {

@@ -307,7 +307,8 @@ impl Exporters {
     fn register(&self, seen: &Seen, level: FeatureLevel) {
         seen.status.set_volume(self.volume);
         let stored_from = match seen.kind {
-            SinkKind::Files => Feature::StoredFilePositions.level(),
+            // The release that read the logs of other replicas has also stored positions of files.
+            SinkKind::Files => Feature::RemoteLogReads.level(),
             // Earlier releases had no such exporters.
             SinkKind::Stream | SinkKind::Telemetry => FeatureLevel::UNRECORDED,
             SinkKind::Records | SinkKind::Rows => Feature::ExporterCheckpoints.level(),

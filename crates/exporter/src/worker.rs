@@ -417,6 +417,8 @@ impl Worker {
         if phase == Phase::Paused {
             self.learn_election();
         }
+        // A gap must be durable before the position in the sink passes it.
+        self.status.store()?;
         self.set_sink_position();
         let mark = self.exporter.flush();
         self.status.add_skipped(self.exporter.take_skipped());

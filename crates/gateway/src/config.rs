@@ -63,6 +63,13 @@ pub struct McpConfig {
     pub is_tls: bool,
 }
 
+impl McpConfig {
+    /// For a port with or without TLS.
+    pub const fn new(is_tls: bool) -> McpConfig {
+        McpConfig { is_tls }
+    }
+}
+
 /// Settings of long polling for jobs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LongPollingConfig {

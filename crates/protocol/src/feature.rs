@@ -61,8 +61,7 @@ features! {
     SearchLabels = V3,
     /// Draining and fencing a site.
     SiteFence = V3,
-    /// Positions of file exporters in the backup store.
-    StoredFilePositions = V3,
+
     /// Listing the tokens that wait at joins.
     WaitingJoins = V3,
 

@@ -11,6 +11,7 @@ use prost::Message as _;
 pub use self::checked::CheckedRequest;
 pub use self::job_wait::{JobWait, JobsFound};
 pub use self::status::SiteRole;
+pub use self::tagged_status::ExporterCheckpoint;
 use crate::command::{generation, put_generation};
 use crate::preview::Preview;
 use crate::wire::{Reader, put_bytes, put_i64, put_text, put_varint};
@@ -70,19 +71,6 @@ pub struct NodeStatus {
     pub features: Option<FeatureStatus>,
     /// The role of its site. It is sent only together with `features`.
     pub site: SiteRole,
-}
-
-/// The checkpoint of an exporter on a partition.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ExporterCheckpoint {
-    /// The partition.
-    pub partition: PartitionId,
-    /// Id of the exporter.
-    pub exporter: String,
-    /// Whether the sender leads the partition.
-    pub is_leader: bool,
-    /// The checkpoint, as JSON.
-    pub document: String,
 }
 
 /// Durable progress of an exporter on a partition.

@@ -106,12 +106,8 @@ impl SinkMetrics {
         let (status, orders) = (&seen.status, seen.feed.orders());
         let set = |family: &Family<Label, Gauge>, value| family.get_or_create(label).set(value);
         set(&self.enabled, orders.is_enabled.into());
-        let gaps = seen
-            .status
-            .listed_gaps()
-            .into_iter()
-            .filter(|one| orders.leads && !one.is_acknowledged);
-        set(&self.gaps, gaps.count() as i64);
+        let gaps = seen.status.unacknowledged_gaps() as i64;
+        set(&self.gaps, if orders.leads { gaps } else { 0 });
         let (records, time) = match orders.leads {
             true => status.reported_lag(),
             false => (Some(0), Duration::ZERO),

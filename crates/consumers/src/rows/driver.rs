@@ -3,7 +3,7 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 
-use skep_exporter::{Gap, Orders, Phase, SinkKind};
+use skep_exporter::{Orders, Phase, SinkKind};
 use skep_index::IndexError;
 use skep_index::export::{Changes, Notes, ReplicationError, Replicator, Step};
 use skep_protocol::Position;
@@ -226,7 +226,6 @@ impl Driver {
                 last = last.0,
                 "gap in the export: the database may lack the changes at these positions"
             );
-            self.seen.status.add_gap(Gap { first, last });
         }
         if let Some(cause) = notes.resync {
             warn!(

@@ -94,7 +94,7 @@ impl Decider {
         self.refuted = Some((claim.timeline, claim.position, claim.time));
     }
 
-    /// Decides. The caller reports a gap.
+    /// Decides. A gap is stored before the sink can pass it; the caller logs it.
     pub fn decide(
         &mut self,
         sink: &SinkState,
@@ -129,6 +129,10 @@ impl Decider {
                     })?;
                 }
             }
+        }
+        if let Decision::Gap(gap, _) = decision {
+            self.status.add_gap(gap);
+            self.status.store()?;
         }
         Ok(decision)
     }

@@ -198,6 +198,14 @@ impl Status {
         lock(&self.checkpoint).gaps.clone()
     }
 
+    /// The number of those that no operator has acknowledged.
+    pub fn unacknowledged_gaps(&self) -> usize {
+        self.listed_gaps()
+            .iter()
+            .filter(|one| !one.is_acknowledged)
+            .count()
+    }
+
     /// Progress of the latest replay, on whichever replica.
     pub fn replay(&self) -> Option<ReplayProgress> {
         lock(&self.checkpoint).replay

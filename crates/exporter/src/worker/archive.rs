@@ -226,17 +226,21 @@ impl Worker {
         self.begin_detour((progress.at, progress.until), self.current, true)
     }
 
-    pub(super) fn report_gap(&self, after: Position, last: Position) {
+    fn report_gap(&self, after: Position, last: Position) {
         if last > after {
             let first = after.next();
             self.status.add_gap(Gap { first, last });
-            error!(
-                partition = self.partition.0,
-                exporter = self.replicas.exporter,
-                first_position = first.0,
-                last_position = last.0,
-                "no replica has the exporter's next records any more, for example after a restore, with 'whenBehind: gap', or because the exporter was not configured for a while; it skips them, since it cannot get them from the log archive"
-            );
+            self.log_gap(Gap { first, last });
         }
+    }
+
+    pub(super) fn log_gap(&self, gap: Gap) {
+        error!(
+            partition = self.partition.0,
+            exporter = self.replicas.exporter,
+            first_position = gap.first.0,
+            last_position = gap.last.0,
+            "no replica has the exporter's next records any more, for example after a restore, with 'whenBehind: gap', or because the exporter was not configured for a while; it skips them, since it cannot get them from the log archive"
+        );
     }
 }

@@ -117,7 +117,7 @@ impl Worker {
             Decision::Refuse(refusal) => return Err(refusal.into()),
         };
         if let Some(gap) = gap {
-            self.report_gap(Position(gap.first.0 - 1), gap.last);
+            self.log_gap(gap);
         }
         if self.exporter.kind().keeps_position() {
             self.take_sink(&*lineage, sink, resume)?;

@@ -172,7 +172,7 @@ impl Replicator {
     pub fn keep_alive(&mut self, history: &dyn History) -> Result<(), ReplicationError> {
         let (cluster, timeline) = history.present().map_err(ReplicationError::History)?;
         self.reopen();
-        self.read(&timeline)?;
+        self.open(&timeline)?;
         let is_own = |one: &Checkpoint| one.cluster == cluster && one.timeline == timeline;
         let Some(mut next) = self.stored.clone().filter(is_own) else {
             return Ok(());
@@ -196,7 +196,10 @@ impl Replicator {
         Ok(())
     }
 
-    fn read(&mut self, timeline: &str) -> Result<(), SinkError> {
+    fn open(&mut self, timeline: &str) -> Result<(), SinkError> {
+        if self.is_open {
+            return Ok(());
+        }
         // In this order, so that a newer leader's heartbeat never goes with an older checkpoint.
         self.heartbeat = self
             .sink
@@ -207,6 +210,7 @@ impl Replicator {
             Some(stored) if stored.timeline == timeline => None,
             _ => self.sink.owner(PartitionId(1))?,
         };
+        self.is_open = true;
         Ok(())
     }
 
@@ -247,10 +251,7 @@ impl Replicator {
         accepts_gap: bool,
     ) -> Result<Step, ReplicationError> {
         let (cluster, timeline) = history.present().map_err(ReplicationError::History)?;
-        if !self.is_open {
-            self.read(&timeline)?;
-            self.is_open = true;
-        }
+        self.open(&timeline)?;
         let (position, complete_after) = (changes.position(), changes.complete_after());
         let available = Available {
             after: complete_after,

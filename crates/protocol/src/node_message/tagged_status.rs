@@ -2,10 +2,23 @@
 
 use prost::Message;
 
-use super::{ExporterCheckpoint, ExporterStatus, NodeStatus, ReplicaRole, ReplicaStatus, SiteRole};
+use super::{ExporterStatus, NodeStatus, ReplicaRole, ReplicaStatus, SiteRole};
 use crate::{
     DecodeError, Epoch, FeatureLevel, FeatureStatus, Index, PartitionId, Position, Sequence,
 };
+
+/// The checkpoint of an exporter on a partition.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ExporterCheckpoint {
+    /// The partition.
+    pub partition: PartitionId,
+    /// Id of the exporter.
+    pub exporter: String,
+    /// Whether the sender leads the partition.
+    pub is_leader: bool,
+    /// The checkpoint, as JSON.
+    pub document: String,
+}
 
 #[derive(Message)]
 struct TaggedStatus {

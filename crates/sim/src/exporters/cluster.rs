@@ -238,15 +238,11 @@ impl Cluster {
             .for_each(|one| one.status.set_change(change));
     }
 
-    /// Restarts a broker, perhaps on another machine.
+    /// Kills and starts a broker, perhaps on another machine.
     pub fn restart(&mut self, replica: usize, moves: bool) {
         if moves {
             self.volumes[replica].id = self.past.setup.next_id().cast_unsigned();
         }
-        self.processes[replica]
-            .status
-            .store()
-            .expect("the directory works");
         self.processes[replica] = self.start(replica);
         if replica == self.leader {
             self.elect(replica);

@@ -186,11 +186,7 @@ pub fn send_rows(
     decider.settle(None)?;
     let state = setup.sink.lock().read()?;
     let resume = match decider.decide(&state, available)? {
-        Decision::Continue(resume) | Decision::Rewind(resume) => resume,
-        Decision::Gap(gap, resume) => {
-            status.add_gap(gap);
-            resume
-        }
+        Decision::Continue(resume) | Decision::Rewind(resume) | Decision::Gap(_, resume) => resume,
         Decision::Refuse(refusal) => return Err(refusal.into()),
     };
     let mut sink = setup.sink.lock();
