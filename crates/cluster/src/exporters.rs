@@ -21,7 +21,7 @@ use skep_admin::record::ExportOrigin;
 use skep_admin::{
     Admin, ChangeExporter, ChangeExporting, ExportingChange, Reply, RequestError, SyncExporters,
 };
-use skep_config::{BrokerConfig, ExporterConfig};
+use skep_config::{BrokerConfig, ExporterConfig, ExporterKind};
 use skep_consumers::exporters::{Exporters, Seen};
 use skep_exporter::ListedGap;
 use skep_record::{ExportingPhase, Register, Switches};
@@ -221,7 +221,10 @@ impl ExporterControl {
     /// Refuses what the configuration does not allow.
     fn check(&self, id: &str, change: &ExporterChange) -> Reply<()> {
         let reason = match change {
-            ExporterChange::Replay { .. } if self.config.backup.continuous.is_none() => {
+            ExporterChange::Replay { .. } if self.configured(id).is_some_and(|one| matches!(one.kind, ExporterKind::Traces(_))) => {
+"Traces cannot be replayed: spans that the collector does not take at once are dropped. Replay another exporter".to_owned()
+}
+ExporterChange::Replay { .. } if self.config.backup.continuous.is_none() => {
                 "A replay reads the log archive, which needs zeebe.broker.data.backup.continuous"
                     .to_owned()
             }

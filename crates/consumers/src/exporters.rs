@@ -10,6 +10,7 @@ mod stored;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use std::ops::RangeInclusive;
 use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -56,8 +57,8 @@ pub struct Exporters {
     is_restored_elsewhere: bool,
     /// The key of the log from which the data was restored.
     parent: Option<String>,
-    /// The number of partitions before a restore first added some.
-    partitions_before: Option<u32>,
+    /// The partitions that this restore has added.
+    added: RangeInclusive<u32>,
     is_continuous: bool,
     is_index_backed_up: bool,
     runtime: Handle,
@@ -198,7 +199,12 @@ impl Exporters {
             identity: Identity::read(config, data),
             is_restored_elsewhere: data.restored().is_some() && !data.keeps_replaced_data(),
             parent: data.restored().and_then(|marker| marker.timeline.clone()),
-            partitions_before: data.restored().and_then(|marker| marker.message_partitions),
+            added: data.restored().map_or(0..=0, |marker| {
+                marker
+                    .partition_count
+                    .saturating_sub(marker.added_partitions)
+                    + 1..=marker.partition_count
+            }),
             is_continuous: config.backup.continuous.is_some(),
             is_index_backed_up: config.index.as_ref().is_some_and(|index| index.backup),
             runtime: Handle::current(),
@@ -313,10 +319,7 @@ impl Exporters {
             SinkKind::Stream | SinkKind::Telemetry => FeatureLevel::UNRECORDED,
             SinkKind::Records | SinkKind::Rows => Feature::ExporterCheckpoints.level(),
         };
-        let has_past = self
-            .partitions_before
-            .is_none_or(|count| seen.partition.0 <= count);
-        if level < stored_from && has_past {
+        if level < stored_from {
             seen.status.may_predate_restore();
         }
         let mut running = self.running();
@@ -409,6 +412,7 @@ impl Exporters {
             store: self.store.clone(),
             identity: self.identity.clone(),
             is_restored_elsewhere: self.is_restored_elsewhere,
+            is_added: self.added.contains(&partition.0),
             is_continuous: self.is_continuous,
             runtime: self.runtime.clone(),
             head: Mutex::default(),

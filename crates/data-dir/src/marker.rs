@@ -83,6 +83,9 @@ pub struct RestoreMarker {
     /// Number of partitions that messages are spread over, if the cluster has more.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message_partitions: Option<u32>,
+    /// Number of partitions that the restore has added; they are the last ones.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub added_partitions: u32,
     /// Partitions restored into this directory.
     pub partitions: Vec<PartitionId>,
     /// Time of the restore, in milliseconds since 1970.

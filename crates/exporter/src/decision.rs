@@ -115,6 +115,14 @@ pub fn decide(checkpoint: &Checkpoint, sink: &SinkState, history: &History) -> D
         (Some(_), Content::Branched(at)) => at.max(history.timelines.retained().min(after)),
         _ => Position(0),
     };
+    // A sink that has gone back to before a replay lacks the replayed records too.
+    let has_gone_back = history.kind == SinkKind::Records
+        && content == Content::Prefix
+        && has < checkpoint.exported;
+    let replay = checkpoint
+        .replay
+        .filter(|one| has_gone_back && has < one.until);
+    let has = replay.map_or(has, |replay| has.min(replay.from));
     let has = has.max(start(checkpoint, sink).max(history.beginning).min(end));
     let resume = |after| Resume { after, content };
     match history.available.has_archive {
@@ -130,13 +138,23 @@ pub fn decide(checkpoint: &Checkpoint, sink: &SinkState, history: &History) -> D
 /// The position after which the sink is due all records. That of an older sink is unknown.
 fn start(checkpoint: &Checkpoint, sink: &SinkState) -> Position {
     let is_older = sink.claim.is_some() && checkpoint.tenure == Tenure::Never;
-    checkpoint.start.filter(|_| !is_older).unwrap_or_default()
+    let start = checkpoint.start.filter(|_| !is_older).unwrap_or_default();
+    checkpoint
+        .replay
+        .map_or(start, |replay| start.min(replay.from))
 }
 
 /// What a sink that stores its position has, if the cluster may write to it.
 fn admit(checkpoint: &Checkpoint, sink: &SinkState, history: &History) -> Result<Content, Refusal> {
     let Some(claim) = &sink.claim else {
-        return follow_first_partition(sink, history).map(|()| Content::Empty);
+        follow_first_partition(sink, history)?;
+        // Its owner may be about to fill it again.
+        let waits = history.observed.was_foreign && history.observed.silent < OWNER_SILENCE;
+        return if waits {
+            Err(Refusal::AwaitsSilence)
+        } else {
+            Ok(Content::Empty)
+        };
     };
     let Some(timeline) = claim.timeline else {
         return Ok(Content::Unrelated);
@@ -148,7 +166,13 @@ fn admit(checkpoint: &Checkpoint, sink: &SinkState, history: &History) -> Result
     };
     let is_renamed = history.timelines.descent == Descent::Start && content == Content::Unrelated;
     let is_same_log = is_own || is_renamed;
-    let (content, doubt) = by_epochs(claim, content, history, is_same_log)?;
+    let (content, doubt) = match by_epochs(claim, content, history, is_same_log) {
+        // After a rollback, the sink may have only epochs of the abandoned work.
+        Err(_) if is_own && checkpoint.tenure != Tenure::Never => {
+            (Content::Unrelated, Some(Writer::OtherCluster))
+        }
+        found => found?,
+    };
     let content = match history.observed.is_refuted {
         true => Content::Unrelated,
         false => content,

@@ -117,6 +117,12 @@ pub trait Lineage: Send + Sync {
         false
     }
 
+    /// Whether the restore of this data has added the partition. It has no records before its log, even
+    /// if another timeline had a partition with its id.
+    fn is_added_by_restore(&self) -> bool {
+        false
+    }
+
     /// How the current timeline began.
     fn descent(&self) -> Result<Descent, String> {
         Ok(Descent::Start)

@@ -6,6 +6,12 @@ CREATE TABLE set_aside_version (
     applied_at timestamptz NOT NULL DEFAULT now()
 );
 
+-- Only the owner can add it. Without it, the contents of tables are not verified.
+DO $$ BEGIN
+    ALTER TABLE exporter_position ADD COLUMN IF NOT EXISTS witnesses bigint[];
+EXCEPTION WHEN insufficient_privilege THEN NULL;
+END $$;
+
 CREATE TABLE set_aside (
     partition_id integer,
     set_aside_id bigint,

@@ -24,5 +24,6 @@ mod storable;
 mod tables;
 mod tls;
 mod upsert;
+mod witness;
 
 pub use sink::PostgresSink;

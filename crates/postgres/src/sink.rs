@@ -5,8 +5,8 @@
 use std::time::Instant;
 
 use skep_config::postgres::PostgresConfig;
-use skep_index::export::{Checkpoint, Owner, Resync, RowBatch, RowSink, SinkError};
-use skep_protocol::PartitionId;
+use skep_index::export::{Checkpoint, Epochs, Owner, Resync, RowBatch, RowSink, SinkError};
+use skep_protocol::{PartitionId, Position};
 use tokio_postgres::types::Type;
 
 use crate::connection::Connection;
@@ -17,6 +17,7 @@ use crate::partition::Partition;
 use crate::retention::Retention;
 use crate::set_aside::SetAside;
 use crate::upsert::{Loss, Upsert};
+use crate::witness::Witnesses;
 
 /// Holds the rows of one partition in PostgreSQL. Its calls block, so it needs a thread that runs
 /// no async tasks.
@@ -24,6 +25,8 @@ pub struct PostgresSink {
     link: Link,
     /// The checkpoint that this sink has last read or written.
     checkpoint: Option<Checkpoint>,
+    /// Whether a table lacked rows of that checkpoint when it was read.
+    is_incomplete: bool,
     written_at: Instant,
     retention: Option<Retention>,
 }
@@ -45,6 +48,7 @@ impl PostgresSink {
                 connection: None,
             },
             checkpoint: None,
+            is_incomplete: false,
             written_at: Instant::now(),
             retention: config.retention.map(Retention::new),
         }
@@ -73,8 +77,28 @@ impl Link {
 
 impl RowSink for PostgresSink {
     fn open(&mut self) -> Result<Option<Checkpoint>, SinkError> {
-        self.checkpoint = self.link.transaction(|partition| partition.lock())?;
+        let damaged;
+        (self.checkpoint, damaged) = self.link.transaction(|partition| {
+            let checkpoint = partition.lock()?;
+            Ok((
+                checkpoint,
+                Witnesses::read(partition)?.damaged_table(partition)?,
+            ))
+        })?;
+        if let (Some(table), false) = (damaged, self.is_incomplete) {
+            let partition = self.link.partition.0;
+            tracing::warn!(
+                partition,
+                table,
+                "a table was truncated or restored, and lacks exported rows"
+            );
+        }
+        self.is_incomplete = damaged.is_some();
         Ok(self.checkpoint.clone())
+    }
+
+    fn is_incomplete(&self) -> bool {
+        self.is_incomplete
     }
 
     fn owner(&mut self, of: PartitionId) -> Result<Option<Owner>, SinkError> {
@@ -104,9 +128,12 @@ impl RowSink for PostgresSink {
     ) -> Result<u64, SinkError> {
         let mut attempt = |isolates| {
             self.link.transaction(|partition| {
-                partition.lock_at(expected)?;
+                let mut witnesses = lock(partition, expected, self.is_incomplete)?;
                 let aside = SetAside::of(partition)?;
                 resynchronize(partition, aside, batch.resync, Change { expected, next })?;
+                if partition.id == 1 && matches!(batch.resync, Some(Resync::Branch(_))) {
+                    set_aside_vanished(partition, next)?;
+                }
                 partition.delete(&batch.deletions, aside, next)?;
                 let losses = write(partition, aside, batch, isolates)?;
                 if batch.sweeps {
@@ -117,6 +144,8 @@ impl RowSink for PostgresSink {
                     partition.claim(&next.cluster)?;
                 }
                 partition.advance(next)?;
+                witnesses.note(batch);
+                witnesses.store(partition)?;
                 // Before the commit, whose answer may be lost.
                 for Loss { table, key, what } in &losses {
                     let (schema, partition) = (&partition.db.schema, partition.id);
@@ -129,7 +158,7 @@ impl RowSink for PostgresSink {
             Err(error) if error.is_about_value() => attempt(true)?,
             result => result?,
         };
-        self.checkpoint = Some(next.clone());
+        (self.checkpoint, self.is_incomplete) = (Some(next.clone()), false);
         self.written_at = Instant::now();
         Ok(losses)
     }
@@ -139,8 +168,9 @@ impl RowSink for PostgresSink {
             && self.written_at.elapsed() >= HEARTBEAT
         {
             self.link.transaction(|partition| {
-                partition.lock_at(Some(checkpoint))?;
-                partition.advance(checkpoint)
+                let witnesses = lock(partition, Some(checkpoint), false)?;
+                partition.advance(checkpoint)?;
+                witnesses.store(partition)
             })?;
             self.written_at = Instant::now();
         }
@@ -151,14 +181,31 @@ impl RowSink for PostgresSink {
         let until = Instant::now() + self.link.config.flush_interval / 2;
         while retention.is_due() {
             self.link.transaction(|partition| {
-                partition.lock_at(Some(checkpoint))?;
-                retention.step(partition)
+                let witnesses = lock(partition, Some(checkpoint), false)?;
+                retention.step(partition)?;
+                witnesses.store(partition)
             })?;
             if Instant::now() >= until {
                 break;
             }
         }
         Ok(())
+    }
+}
+
+/// Begins a write, unless the checkpoint has changed or a table has lost rows unnoticed.
+fn lock(
+    partition: Partition,
+    expected: Option<&Checkpoint>,
+    is_loss_known: bool,
+) -> Result<Witnesses, Error> {
+    partition.lock_at(expected)?;
+    let witnesses = Witnesses::read(partition)?;
+    match witnesses.damaged_table(partition)? {
+        Some(table) if !is_loss_known => Err(Error::Unusable(format!(
+            "the table {table} was truncated or restored, and lacks exported rows. The exporter sends them again, or reports a gap"
+        ))),
+        _ => Ok(witnesses),
     }
 }
 
@@ -189,6 +236,34 @@ fn resynchronize(
         aside.forget_empty()?;
     }
     resync.map_or(Ok(()), |_| partition.mark_unfinished())
+}
+
+/// A restore to before a growth leaves partitions that have no exporter any more.
+fn set_aside_vanished(first: Partition, present: &Checkpoint) -> Result<(), Error> {
+    let sql = "SELECT partition_id FROM exporter_position WHERE partition_id > $1 AND position > 0";
+    let count = present.partition_count.cast_signed();
+    for row in first.db.query(sql, &[(&count, Type::INT4)])? {
+        let partition = Partition {
+            id: row.try_get(0)?,
+            ..first
+        };
+        let (stored, aside) = (partition.lock()?, SetAside::of(partition)?);
+        let next = Checkpoint {
+            position: Position(0),
+            pass: None,
+            earlier: Vec::new(),
+            epochs: Epochs::default(),
+            ..present.clone()
+        };
+        let change = Change {
+            expected: stored.as_ref(),
+            next: &next,
+        };
+        resynchronize(partition, aside, Some(Resync::Branch(Position(0))), change)?;
+        partition.sweep(aside)?;
+        partition.advance(&next)?;
+    }
+    Ok(())
 }
 
 fn write(

@@ -354,6 +354,7 @@ fn marker(found: &Found, nonce: &str) -> RestoreMarker {
         nonce: nonce.to_owned(),
         partition_count: found.partition_count,
         message_partitions: found.message_partitions(),
+        added_partitions: found.added(),
         partitions: partitions
             .map(|manifest| manifest.identity.partition)
             .collect(),

@@ -129,7 +129,14 @@ impl Queue {
 
     /// Ends the sender.
     pub fn close(&self) {
-        self.state().is_closed = true;
+        let mut state = self.state();
+        if state.bytes > 0 {
+            warn!(
+                bytes = state.bytes,
+                "the broker stops; spans that the collector has not taken are dropped"
+            );
+        }
+        state.is_closed = true;
         self.changed.notify_all();
     }
 

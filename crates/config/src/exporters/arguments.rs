@@ -127,7 +127,13 @@ impl<'a> Arguments<'a> {
         ConfigError::Value {
             variable: variable_of(&key),
             key,
-            value: if is_sensitive(name) { "***" } else { value }.to_owned(),
+            // An address may have been given with a password.
+            value: if is_sensitive(name) || value.contains('@') {
+                "***"
+            } else {
+                value
+            }
+            .to_owned(),
             expected: expected.to_owned(),
         }
     }

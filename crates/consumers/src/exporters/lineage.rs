@@ -50,6 +50,8 @@ pub struct StoreLineage {
     pub identity: Option<Identity>,
     /// Whether the data comes from the store, other than by an in-place restore.
     pub is_restored_elsewhere: bool,
+    /// Whether that restore, or one in place, has added the partition.
+    pub is_added: bool,
     pub is_continuous: bool,
     pub runtime: Handle,
     pub head: Mutex<Head>,
@@ -268,6 +270,10 @@ impl Lineage for StoreLineage {
         if theirs.number > ours.number {
             return Ok(Relation::Superseded);
         }
+        let restored = ancestry.history.first_of(&ancestry.log);
+        if self.is_added && restored.is_some_and(|first| first.rollback.is_none()) {
+            return Ok(Relation::Branched(Position(0)));
+        }
         let (is_ancestor, log) = (ancestry.descends_from(&theirs.log), theirs.log.clone());
         let agreed = ask(&self.runtime, async move { ancestry.agreement(&log).await })?;
         Ok(match agreed {
@@ -316,6 +322,10 @@ impl Lineage for StoreLineage {
 
     fn may_be_added(&self) -> bool {
         self.cluster.layout().version > 0
+    }
+
+    fn is_added_by_restore(&self) -> bool {
+        self.is_added
     }
 
     fn descent(&self) -> Result<Descent, String> {

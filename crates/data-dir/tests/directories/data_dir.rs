@@ -20,6 +20,7 @@ fn marker(backup: u64) -> RestoreMarker {
         partition_count: 2,
         message_partitions: None,
         partitions: vec![PartitionId(1)],
+        added_partitions: 0,
         restored_at_ms: 5,
         started_at_ms: None,
         key_ceiling: 0,

@@ -67,6 +67,10 @@ impl Checkpoint {
         stored.retain(|one| one.checkpoint.is_settled);
         let is_near = |id| id == store.timeline() || Some(id) == store.parent();
         let is_first_start = self.progress.is_some_and(|at| at.is_inherited());
+        if is_first_start && lineage.is_added_by_restore() {
+            self.start = None;
+            return Ok(());
+        }
         let last = last.and_then(|last| trusted(last, &stored, store.parent()));
         let shown = last.map(|last| (last.timeline, Some(Position(0)), last.position));
         let known = stored.iter().map(|one| {

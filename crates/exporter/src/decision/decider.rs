@@ -25,6 +25,7 @@ pub struct Decider {
     held_as: Option<u64>,
     /// The change of the exporter under which the sink was first refused.
     refused_under: Option<u64>,
+    was_foreign: bool,
     refuted: Option<(Option<u64>, Position, i64)>,
     watch: Option<Watch>,
 }
@@ -56,6 +57,7 @@ impl Decider {
             decided_as: None,
             held_as: None,
             refused_under: None,
+            was_foreign: false,
             refuted: None,
             watch: None,
         }
@@ -110,6 +112,9 @@ impl Decider {
         match decision {
             Decision::Refuse(refusal) => {
                 self.refused_under.get_or_insert(change);
+                if matches!(refusal, Refusal::Foreign | Refusal::Contested) {
+                    (self.was_foreign, self.watch) = (true, None);
+                }
                 if refusal == Refusal::Contested {
                     let until = change.saturating_add(1).max(checkpoint.contested_until);
                     self.status.commit(|own| own.contested_until = until)?;
@@ -144,7 +149,7 @@ impl Decider {
 
     /// Notes that the sink has accepted a position that follows the last decision.
     pub const fn has_written(&mut self) {
-        self.held_as = self.decided_as;
+        (self.held_as, self.was_foreign) = (self.decided_as, false);
         (self.refused_under, self.refuted, self.watch) = (None, None, None);
     }
 
@@ -242,6 +247,7 @@ impl Decider {
         Observed {
             change,
             is_enabled_again: self.refused_under.is_some_and(|under| under != change),
+            was_foreign: self.was_foreign,
             held_as: self.held_as,
             is_refuted: self.refuted.is_some() && self.refuted == position,
             beating: watch.changed_at - watch.since,

@@ -73,6 +73,8 @@ pub struct Observed {
     pub change: u64,
     /// Whether that was after it found the sink taken away.
     pub is_enabled_again: bool,
+    /// Whether it has found the sink to be another cluster's since its last write.
+    pub was_foreign: bool,
     /// The timeline under which it has last had the sink.
     pub held_as: Option<u64>,
     /// Whether the log has shown that the sink's position is none of its records.

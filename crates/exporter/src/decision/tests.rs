@@ -137,6 +137,35 @@ fn a_sink_that_has_lost_contents_is_due_everything_since_the_start() {
 }
 
 #[test]
+fn a_refused_cluster_leaves_an_emptied_sink_to_its_owner() {
+    let emptied = Case::new(SinkKind::Records)
+        .with(|it| (it.sink.claim, it.history.observed.was_foreign) = (None, true));
+    assert_eq!(
+        emptied.watch(0),
+        ["AwaitsSilence", "AwaitsSilence", "rewind 2"]
+    );
+}
+
+#[test]
+fn a_sink_from_before_a_replay_gets_the_replayed_records_again() {
+    let (from, until) = (Position(1), Position(8));
+    let replay = Some(crate::ReplayProgress {
+        id: 1,
+        from,
+        at: until,
+        until,
+    });
+    let case = Case::new(SinkKind::Records).with(|it| it.checkpoint.replay = replay);
+    assert_eq!(case.decide(), "rewind 6", "it is catching up");
+    assert_eq!(
+        case.with(|it| it.checkpoint.exported = Position(9))
+            .decide(),
+        "rewind 1"
+    );
+    assert_eq!(case.with(|it| it.sink.claim = None).decide(), "rewind 1");
+}
+
+#[test]
 fn an_unknown_history_proves_nothing() {
     let unknown = |kind| Case::new(kind).with(|it| it.history.observed.is_refuted = true);
     assert_eq!(unknown(SinkKind::Records).decide(), "rewind 2");

@@ -174,7 +174,8 @@ impl Replicator {
         self.reopen();
         self.open(&timeline)?;
         let is_own = |one: &Checkpoint| one.cluster == cluster && one.timeline == timeline;
-        let Some(mut next) = self.stored.clone().filter(is_own) else {
+        let stored = self.stored.clone().filter(|_| !self.sink.is_incomplete());
+        let Some(mut next) = stored.filter(is_own) else {
             return Ok(());
         };
         let available = Available {
@@ -224,9 +225,13 @@ impl Replicator {
             return Err(ReplicationError::OtherCluster(stored.cluster.clone()));
         }
         let pass = stored.pass.as_deref().map(Pass::decode);
-        let pass = pass
+        let mut pass = pass
             .map(|pass| pass.ok_or(ReplicationError::UnknownPass))
             .transpose()?;
+        if self.sink.is_incomplete() {
+            let sweeps = pass.is_some_and(|pass| pass.sweeps);
+            pass = Some(Pass::full(Position(0), stored.position, sweeps));
+        }
         let id = |text: &str| u64::from_str_radix(text, 16).ok();
         let earlier = stored
             .earlier
@@ -310,7 +315,7 @@ impl Replicator {
             position,
             pass: rest.as_ref().map(Pass::encode),
         };
-        if resync.is_some() || self.stored.as_ref() != Some(&next) {
+        if resync.is_some() || self.sink.is_incomplete() || stored != Some(&next) {
             self.commit(next, &batch)?;
         }
         history.has_written();

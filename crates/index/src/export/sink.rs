@@ -11,6 +11,12 @@ pub trait RowSink: Send {
     /// Connects if necessary, and reads the partition's checkpoint; `None` if there is none.
     fn open(&mut self) -> Result<Option<Checkpoint>, SinkError>;
 
+    /// Whether it lacks rows that the checkpoint of the last [`RowSink::open`] covers. The next
+    /// commit must begin to send all rows again.
+    fn is_incomplete(&self) -> bool {
+        false
+    }
+
     /// Who has written the checkpoint of any partition.
     fn owner(&mut self, _of: PartitionId) -> Result<Option<Owner>, SinkError> {
         Ok(None)

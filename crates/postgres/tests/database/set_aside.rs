@@ -232,3 +232,25 @@ fn released_schema_is_extended_without_a_new_version() {
     server.sql("INSERT INTO set_aside_version VALUES (2)");
     assert_fails(server.sink(1).open(), "Upgrade the broker");
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn rows_of_a_partition_that_a_restore_removes_are_set_aside_and_return() {
+    let server = Server::start();
+    let (mut first, mut added) = (server.sink(1), server.sink(3));
+    let key = skep_protocol::Key::new(skep_protocol::PartitionId(3), 1).0;
+    let fields = [("state", Text("ACTIVE"))];
+    commit(&mut first, FIRST, batch([]));
+    commit(
+        &mut added,
+        FIRST,
+        batch([row(ProcessInstance, key, 10, &fields)]),
+    );
+    let counts = || {
+        server.sql("SELECT count(*), (SELECT count(*) FROM skep.set_aside_process_instance) FROM skep.process_instance")
+    };
+    commit(&mut first, RESTORED, resync(BRANCH, []));
+    assert_eq!(counts(), "0|1");
+    commit(&mut added, UNDONE, batch([]));
+    assert_eq!(counts(), "1|0");
+}

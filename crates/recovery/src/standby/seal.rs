@@ -162,6 +162,7 @@ impl StandbyData {
             partition_count: origin.partition_count,
             message_partitions: (spread < origin.partition_count).then_some(spread),
             partitions: Vec::new(),
+            added_partitions: 0,
             restored_at_ms: now_ms(),
             started_at_ms: None,
             key_ceiling: 0,

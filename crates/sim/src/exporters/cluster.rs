@@ -137,8 +137,7 @@ impl Cluster {
         // An exporter's first attempt precedes the first backup.
         cluster.export(1);
         cluster.share();
-        // Volumes from before the first record cannot be told from those of another cluster.
-        cluster.work(1);
+
         cluster
     }
 

@@ -22,6 +22,7 @@ fn broker(store: &BlobRef, cluster: &str, data: &Path, from: Option<(&str, u8)>)
             partition_count: 1,
             message_partitions: None,
             partitions: Vec::new(),
+            added_partitions: 0,
             restored_at_ms: 1,
             started_at_ms: None,
             key_ceiling: 0,

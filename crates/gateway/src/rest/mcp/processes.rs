@@ -3,7 +3,7 @@
 //! A tool's name ends with the key of the event's subscription. A new version of the process has
 //! another, so a client never calls it with the description of the old one.
 
-use axum::http::Method;
+use axum::http::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use super::api::{Api, Endpoint, Input};
@@ -128,6 +128,7 @@ pub async fn call(api: &Api<'_>, name: &str, arguments: &str) -> Result<Option<O
         ))
         .into());
     }
+    check_unshared(api, subscription).await?;
     let mut variables = Members::of_arguments(arguments)?;
     let business_id = variables.0.remove(BUSINESS_ID).unwrap_or("null");
     let business_id: Option<String> =
@@ -142,6 +143,34 @@ pub async fn call(api: &Api<'_>, name: &str, arguments: &str) -> Result<Option<O
     let (message, variables) = (message.to_string(), variables.to_json());
     let mut message = Members::of_arguments(&message)?;
     message.0.insert("variables".to_owned(), &variables);
-    let correlated = api.send(&CORRELATE, Input::body(message.to_json())).await?;
-    Ok(Some(Output::Structured(correlated)))
+    match api.send(&CORRELATE, Input::body(message.to_json())).await {
+// The engine speaks of a correlation key that the caller has never seen.
+Err(error) if error.status() == StatusCode::NOT_FOUND => Err(Problem::not_found(format!(
+"The tool '{name}' has started no instance. If business ids are unique, another instance may have this one; otherwise list the tools again."
+)).into()),
+correlated => Ok(Some(Output::Structured(correlated?))),
+}
+}
+
+/// A message that starts several processes would return the instance of any of them.
+async fn check_unshared(api: &Api<'_>, subscription: &Value) -> Result<(), ToolError> {
+    let search = json!({"filter": {
+        "messageName": subscription["messageName"],
+        "tenantId": subscription["tenantId"],
+        "messageSubscriptionType": "START_EVENT",
+        "messageSubscriptionState": {"$neq": "DELETED"},
+        "processDefinitionId": {"$neq": subscription["processDefinitionId"]},
+    }});
+    let found = api.fetch(&SEARCH, Input::body(search.to_string())).await?;
+    let Some(other) = found["items"].get(0) else {
+        return Ok(());
+    };
+    let (message, process) = (
+        text(other, "messageName"),
+        text(other, "processDefinitionId"),
+    );
+    let detail = format!(
+        "The message '{message}' of this tool also starts the process '{process}', so nothing was started. Give the tool's start event a message name of its own."
+    );
+    Err(Problem::of_http(StatusCode::CONFLICT, detail).into())
 }

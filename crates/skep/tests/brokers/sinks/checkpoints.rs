@@ -61,6 +61,18 @@ fn an_emptied_database_gets_its_history_from_the_archive_or_lists_a_gap() {
         };
         database.await_sql(STATES, expected);
         await_gaps(&place, [usize::from(!has_archive), 0]);
+
+        // A table that is only rewritten is complete.
+        let elements = "SELECT count(*) FROM skep.element_instance";
+        let count = database.sql(elements);
+        database.sql("VACUUM FULL");
+        database.sql("DELETE FROM skep.job");
+        create(&place, 1);
+        database.await_sql("SELECT count(*) FROM skep.job", "1");
+        assert_ne!(database.sql(elements), count);
+        let count = database.sql(elements);
+        database.sql("TRUNCATE skep.element_instance");
+        database.await_sql(elements, &count);
     }
 }
 
@@ -143,6 +155,39 @@ fn a_copy_of_an_idle_cluster_gets_no_sink_even_if_it_is_restored_in_place() {
     create(&original, 1);
     database.await_sql(STATES, "ACTIVE 2");
     await_instances(&search, 2);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_partition_that_a_restore_adds_again_has_no_past() {
+    let (database, receiver, mut place) = (
+        Postgres::start(),
+        Receiver::start(ACCEPT, None),
+        Place::new(1),
+    );
+    database.configure(&mut place);
+    receiver.configure(&mut place, "hook", &[]);
+    let _broker = place.start();
+    deploy(&place);
+    create(&place, 3);
+    place.take_backup(1);
+    place.insist(&["cluster", "scale", "--yes", "--partitions", "2"]);
+    create(&place, 4);
+    database.await_sql(STATES, "ACTIVE 7");
+    place.insist(&["restore", "cluster", "--backupId=1", "--yes"]);
+    crate::common::cluster::await_ready(&place);
+    let keys = create(&place, 2).keys;
+    database.await_sql(STATES, "ACTIVE 5");
+    eventually(|| {
+        let records = receiver.records();
+        let has = |key: &i64| records.iter().any(|one| one["key"] == *key);
+        keys.iter()
+            .all(has)
+            .then_some(())
+            .ok_or("missing".to_owned())
+    });
+    let (_, listed) = place.get("/actuator/exporters");
+    assert!(!listed.contains(r#""gaps":[{"#), "{listed}");
 }
 
 #[test]
