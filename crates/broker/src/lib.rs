@@ -44,7 +44,7 @@ pub use gateway::Gateway;
 pub use node::{Node, NodeExit, SettledData};
 pub use rehearsal::{NoLoggers, RehearsalError, rehearse};
 pub use skep_cluster::standby::StandbyError;
-pub use skep_consumers::exporters::RESTARTED;
+pub use skep_consumers::{StartError, exporters::RESTARTED};
 pub use skep_recovery::checks::Rehearsed;
 pub use skep_system::VERSION;
 pub use skep_system::process::raise_open_file_limit;

@@ -14,6 +14,14 @@ pub enum StartError {
         /// The reason, and what to change.
         reason: String,
     },
+    /// An argument is invalid.
+    #[error("the exporter '{id}' (zeebe.broker.exporters.{id}): {source}")]
+    Argument {
+        /// Id of the exporter.
+        id: String,
+        /// The argument, and what to change.
+        source: skep_push::ArgumentError,
+    },
     /// An exporter cannot start.
     #[error("start the exporter '{id}': {source}")]
     Exporter {

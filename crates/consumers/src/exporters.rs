@@ -319,7 +319,7 @@ impl Exporters {
             SinkKind::Stream | SinkKind::Telemetry => FeatureLevel::UNRECORDED,
             SinkKind::Records | SinkKind::Rows => Feature::ExporterCheckpoints.level(),
         };
-        if level < stored_from {
+        if level < stored_from && !seen.store.is_added {
             seen.status.may_predate_restore();
         }
         let mut running = self.running();

@@ -115,14 +115,15 @@ pub fn decide(checkpoint: &Checkpoint, sink: &SinkState, history: &History) -> D
         (Some(_), Content::Branched(at)) => at.max(history.timelines.retained().min(after)),
         _ => Position(0),
     };
-    // A sink that has gone back to before a replay lacks the replayed records too.
-    let has_gone_back = history.kind == SinkKind::Records
-        && content == Content::Prefix
-        && has < checkpoint.exported;
-    let replay = checkpoint
-        .replay
-        .filter(|one| has_gone_back && has < one.until);
-    let has = replay.map_or(has, |replay| has.min(replay.from));
+    // A sink from before the latest replay lacks the replayed records.
+    let replayed = sink.claim.as_ref().and_then(|claim| claim.replayed);
+    let has = match replayed.zip(checkpoint.replay) {
+        Some(((id, at), replay)) if id == replay.id && at < replay.at => has.min(at),
+        Some(((id, _), replay)) if id < replay.id && replay.from < replay.at => {
+            has.min(replay.from)
+        }
+        _ => has,
+    };
     let has = has.max(start(checkpoint, sink).max(history.beginning).min(end));
     let resume = |after| Resume { after, content };
     match history.available.has_archive {
@@ -166,13 +167,7 @@ fn admit(checkpoint: &Checkpoint, sink: &SinkState, history: &History) -> Result
     };
     let is_renamed = history.timelines.descent == Descent::Start && content == Content::Unrelated;
     let is_same_log = is_own || is_renamed;
-    let (content, doubt) = match by_epochs(claim, content, history, is_same_log) {
-        // After a rollback, the sink may have only epochs of the abandoned work.
-        Err(_) if is_own && checkpoint.tenure != Tenure::Never => {
-            (Content::Unrelated, Some(Writer::OtherCluster))
-        }
-        found => found?,
-    };
+    let (content, doubt) = by_epochs(claim, content, history, is_same_log)?;
     let content = match history.observed.is_refuted {
         true => Content::Unrelated,
         false => content,
@@ -316,7 +311,9 @@ fn by_epochs(
         _ => claim.position,
     }) {
         Agreement::Contained | Agreement::Undecided => (content, None),
-        Agreement::Foreign => return Err(Refusal::Foreign),
+        Agreement::Foreign if history.timelines.is_shared => return Err(Refusal::Foreign),
+        // A rollback has undone all that the sink knows, perhaps with the partition itself.
+        Agreement::Foreign => (Content::Branched(Position(0)), Some(Writer::OtherCluster)),
         Agreement::Ahead(agreed) => (branch(agreed), Some(Writer::NewerLeader)),
         Agreement::Diverged(agreed) => (branch(agreed), Some(Writer::OtherCluster)),
     };

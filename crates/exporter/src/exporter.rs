@@ -84,6 +84,9 @@ pub trait Exporter: Send {
     /// The epochs and the cluster's number of partitions, to be stored with the next position.
     fn set_origin(&mut self, _epochs: &Epochs, _partition_count: u32) {}
 
+    /// The id and the progress of the latest replay, to be stored with the next position.
+    fn set_replayed(&mut self, _id: u64, _at: Position) {}
+
     /// The position that the next flush stores, after the records and by a compare-and-set. Without
     /// this call, a flush leaves the position as it is.
     fn set_position(&mut self, _position: SinkPosition) {}

@@ -88,6 +88,11 @@ pub trait Lineage: Send + Sync {
         Ok(self.current()?.id)
     }
 
+    /// Whether unrelated clusters may have a timeline with this id.
+    fn is_shared(&self, _timeline: u64) -> bool {
+        false
+    }
+
     /// The time by which heartbeats are watched.
     fn now(&self) -> Instant {
         Instant::now()

@@ -58,6 +58,8 @@ pub struct Claim {
     pub earlier: Vec<(u64, Position)>,
     /// The leader epochs up to `position`, and the election of the writer.
     pub epochs: Epochs,
+    /// The id of the latest replay that it has got, or 0, and how far; `None` if it does not say.
+    pub replayed: Option<(u64, Position)>,
     /// A number that changes while the writer runs.
     pub heartbeat: i64,
 }

@@ -84,7 +84,10 @@ impl Connection {
         self.used_at = Instant::now();
         let reason = match response {
             Ok(Ok(response)) => return Ok(response),
-            Ok(Err(error)) => format!("{}. {CHECK_PROTOCOL}", innermost(&error)),
+            Ok(Err(error)) => format!(
+                "{}. {CHECK_PROTOCOL}, and that max.request.size is below the server's socket.request.max.bytes",
+                innermost(&error)
+            ),
             Err(_) => format!(
                 "no answer within {:?}. If Kafka is only slow, raise producer.requestTimeoutMs",
                 self.timeout

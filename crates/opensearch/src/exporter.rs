@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use skep_exporter::{
     Epochs, ExportError, Exported, Exporter, Mark, SinkKind, SinkPosition, SinkState,
 };
-use skep_protocol::{Intent, Need, PartitionId, RecordType, TimelineName, ValueType};
+use skep_protocol::{Intent, Need, PartitionId, Position, RecordType, TimelineName, ValueType};
 
 use crate::bulk::BulkWriter;
 use crate::document::{Document, Extent, IdForm};
@@ -24,6 +24,7 @@ pub struct SearchExporter {
     writer: BulkWriter,
     timeline: TimelineName,
     position: Option<SinkPosition>,
+    replayed: Option<(u64, i64)>,
     buffer: Vec<u8>,
     documents: Vec<Document>,
     /// The last index of each value type, with the minute for which it was named.
@@ -45,6 +46,7 @@ impl SearchExporter {
             writer: BulkWriter::new(),
             timeline: TimelineName::default(),
             position: None,
+            replayed: None,
             buffer: Vec::new(),
             documents: Vec::new(),
             indices: vec![None; 256],
@@ -186,8 +188,13 @@ impl Exporter for SearchExporter {
                 epochs: epochs.to_numbers(),
                 partition_count,
                 heartbeat: stored.map_or(1, |one| one.heartbeat.wrapping_add(1)),
+                replayed: stored.and_then(|one| one.replayed).max(self.replayed),
             });
         }
+    }
+
+    fn set_replayed(&mut self, id: u64, at: Position) {
+        self.replayed = Some((id, at.0));
     }
 
     fn set_position(&mut self, position: SinkPosition) {

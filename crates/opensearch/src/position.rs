@@ -62,6 +62,9 @@ pub(crate) struct Origin {
     pub partition_count: u32,
     /// Counts the completed flushes.
     pub heartbeat: i64,
+    /// The id and the position of the latest replay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replayed: Option<(u64, i64)>,
 }
 
 impl State {
@@ -81,6 +84,9 @@ impl State {
             epochs: origin
                 .map(|one| Epochs::from_numbers(&one.epochs))
                 .unwrap_or_default(),
+            replayed: origin
+                .and_then(|one| one.replayed)
+                .map(|(id, at)| (id, Position(at))),
             heartbeat: origin.map_or(0, |one| one.heartbeat),
         })
     }

@@ -207,7 +207,15 @@ pub async fn restore(
     match filling.fill(config).await {
         Ok(missing) => {
             if let Some(log) = &found.timeline {
-                let partitions = &found.backup.partitions;
+                // An added partition has no past, even if the timeline later had one with its id.
+                let partitions = found
+                    .backup
+                    .partitions
+                    .iter()
+                    .map(|manifest| &manifest.identity);
+                let partitions = partitions
+                    .filter(|one| one.partition.0 <= found.counted)
+                    .collect();
                 exporters::carry(config, &**store, log, partitions, target.staging()).await;
             }
             target.commit(&marker(&found, nonce))?;

@@ -121,7 +121,10 @@ impl From<skep_broker::BrokerError> for Failure {
         let code = match error {
             skep_broker::BrokerError::Backups(skep_backup_service::SetupError::Setting {
                 ..
-            }) => Code::Usage,
+            })
+            | skep_broker::BrokerError::Exporter(skep_broker::StartError::Argument { .. }) => {
+                Code::Usage
+            }
             skep_broker::BrokerError::Standby(skep_broker::StandbyError::Restore(error)) => {
                 return error.into();
             }

@@ -74,10 +74,10 @@ impl Configured {
                     Sink::Traces(sink.map_err(|error| refused(error.to_string()))?)
                 }
                 ExporterKind::Kafka(kafka) => {
-                    push(KafkaSink::new(kafka), kafka.flush_interval).map_err(refused)?
+                    push(KafkaSink::new(kafka), kafka.flush_interval, &id)?
                 }
                 ExporterKind::Webhook(hook) => {
-                    push(WebhookSink::new(hook), hook.flush_interval).map_err(refused)?
+                    push(WebhookSink::new(hook), hook.flush_interval, &id)?
                 }
                 ExporterKind::Postgres(_) => Sink::Rows,
             };
@@ -167,8 +167,10 @@ impl Configured {
 fn push(
     sink: Result<impl PushSink + 'static, ArgumentError>,
     interval: Duration,
-) -> Result<Sink, String> {
-    let sink = sink.map_err(|error| error.to_string())?;
+    id: &str,
+) -> Result<Sink, StartError> {
+    let id = id.to_owned();
+    let sink = sink.map_err(|source| StartError::Argument { id, source })?;
     Ok(Sink::Push(Box::new(sink), interval))
 }
 

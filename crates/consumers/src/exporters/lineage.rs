@@ -223,6 +223,10 @@ impl Lineage for StoreLineage {
         Ok(self.unique(self.current()?.id, kind))
     }
 
+    fn is_shared(&self, timeline: u64) -> bool {
+        timeline == shared_timeline()
+    }
+
     fn await_agreement(&self) -> Result<(), String> {
         let store = self.store.as_ref();
         let Some(store) = store.filter(|store| store.is_timeline_provisional()) else {

@@ -211,6 +211,9 @@ impl Decider {
             false => self.lineage.relation(timeline, position),
         };
         let claim = sink.claim.as_ref();
+        timelines.is_shared = claim
+            .and_then(|one| one.timeline)
+            .is_some_and(|id| self.lineage.is_shared(id));
         if claim.is_some_and(|claim| claim.timeline.is_none_or(|id| id == own)) {
             return Ok(timelines);
         }

@@ -45,6 +45,8 @@ pub struct Available {
 pub struct Timelines {
     /// That of the sink's position.
     pub claim: Relation,
+    /// Whether other clusters may have the same id, as those without a backup store had.
+    pub is_shared: bool,
     /// Those of its earlier timelines, each at its position.
     pub earlier: Vec<(Relation, Position)>,
     /// That of the owner of partition 1.

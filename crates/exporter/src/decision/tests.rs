@@ -156,12 +156,16 @@ fn a_sink_from_before_a_replay_gets_the_replayed_records_again() {
         until,
     });
     let case = Case::new(SinkKind::Records).with(|it| it.checkpoint.replay = replay);
-    assert_eq!(case.decide(), "rewind 6", "it is catching up");
-    assert_eq!(
-        case.with(|it| it.checkpoint.exported = Position(9))
-            .decide(),
-        "rewind 1"
-    );
+    for (replayed, expected) in [
+        (None, 6),
+        (Some((1, 8)), 6),
+        (Some((1, 3)), 3),
+        (Some((0, 0)), 1),
+    ] {
+        let case =
+            case.with(|it| it.claim().replayed = replayed.map(|(id, at)| (id, Position(at))));
+        assert_eq!(case.decide(), format!("rewind {expected}"));
+    }
     assert_eq!(case.with(|it| it.sink.claim = None).decide(), "rewind 1");
 }
 
@@ -283,6 +287,20 @@ fn a_partition_without_a_position_follows_partition_1() {
     assert_eq!(added(OWN, 1, false), "Foreign");
     assert_eq!(added(OWN, 1, true), "AwaitsFirstPartition");
     assert_eq!(added(OTHER, 2, false), "AwaitsFirstPartition");
+}
+
+#[test]
+fn a_log_without_a_common_epoch_is_foreign_only_under_a_shared_id() {
+    let case = Case::new(SinkKind::Records).with(|it| {
+        it.claim().epochs = Epochs::from_numbers(&[1, 1, 6, 0, 0]);
+        it.history.epochs = Some((Epochs::from_numbers(&[1, 1, 9, 5, 5]), Position(9)));
+    });
+    assert_eq!(case.watch(10), ["AwaitsSilence", "Contested", "rewind 2"]);
+    assert_eq!(
+        case.with(|it| it.history.timelines.is_shared = true)
+            .decide(),
+        "Foreign"
+    );
 }
 
 #[test]

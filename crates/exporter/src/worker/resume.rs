@@ -210,6 +210,9 @@ impl Worker {
     pub(super) fn set_sink_position(&mut self) {
         if let Some((position, lineage)) = self.past.sink.zip(self.lineage()) {
             self.exporter.set_position(position);
+            let replay = self.past.replay.or(self.status.replay());
+            let (id, at) = replay.map_or((0, Position(0)), |one| (one.id, one.at));
+            self.exporter.set_replayed(id, at);
             let epochs = self.past.epochs.after(&Epochs::default());
             self.exporter.set_origin(&epochs, lineage.partition_count());
         }

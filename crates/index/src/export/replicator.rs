@@ -244,6 +244,7 @@ impl Replicator {
             time: 0,
             earlier: earlier.collect(),
             epochs: stored.epochs.clone(),
+            replayed: None,
             heartbeat: self.heartbeat,
         });
         Ok((SinkState { claim, owner }, pass))

@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use skep_backup::history::export_positions::ExportPositions;
-use skep_backup::{BackupError, PartitionManifest};
+use skep_backup::{BackupError, PartitionIdentity};
 use skep_backup_service::store::timeline_name;
 use skep_blob::BlobStore;
 use skep_config::BrokerConfig;
@@ -18,13 +18,16 @@ pub async fn carry(
     config: &BrokerConfig,
     store: &dyn BlobStore,
     log: &str,
-    partitions: &[PartitionManifest],
+    partitions: Vec<&PartitionIdentity>,
     staging: &Path,
 ) {
     let timeline = timeline_name(0, log.as_bytes()).id;
-    let identities = partitions.iter().map(|manifest| &manifest.identity);
+
     let level = Feature::ExporterCheckpoints.level();
-    for identity in identities.filter(|one| one.state_version >= level.0) {
+    for identity in partitions
+        .into_iter()
+        .filter(|one| one.state_version >= level.0)
+    {
         for exporter in &config.exporters {
             let objects = ExportPositions::new(&exporter.id, identity.partition);
             let read = objects.read(store, timeline).await;

@@ -85,6 +85,7 @@ impl Sink {
             time: at.time,
             earlier,
             epochs,
+            replayed: None,
             heartbeat: former.heartbeat + 1,
         });
         self.holes.clear();

@@ -62,13 +62,15 @@ fn an_emptied_database_gets_its_history_from_the_archive_or_lists_a_gap() {
         database.await_sql(STATES, expected);
         await_gaps(&place, [usize::from(!has_archive), 0]);
 
-        // A table that is only rewritten is complete.
+        // Operators may delete rows and rewrite tables.
         let elements = "SELECT count(*) FROM skep.element_instance";
         let count = database.sql(elements);
-        database.sql("VACUUM FULL");
         database.sql("DELETE FROM skep.job");
-        create(&place, 1);
-        database.await_sql("SELECT count(*) FROM skep.job", "1");
+        for jobs in ["1", "2"] {
+            create(&place, 1);
+            database.await_sql("SELECT count(*) FROM skep.job", jobs);
+            database.sql("VACUUM FULL");
+        }
         assert_ne!(database.sql(elements), count);
         let count = database.sql(elements);
         database.sql("TRUNCATE skep.element_instance");
