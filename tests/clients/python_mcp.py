@@ -253,6 +253,11 @@ async def processes(ann: Client, bob: Client, eve: Client) -> None:
     assert "replaced" in await refused(404, ann, tool.name)
     await call(ann, tools[-1].name)
 
+    deploy("north", tool_model(["refund"], "Shares a message.").replace('<process id="refund"', '<process id="other"'))
+    tools = await until(lambda: process_tools(ann), lambda tools: len(tools) > MANY_TOOLS)
+    shared = next(tool for tool in tools if tool.title == "refund")
+    assert "also starts the process" in await refused(409, ann, shared.name)
+
 
 async def wrong_password() -> None:
     async with connect("cluster", "ann", "wrong"):

@@ -117,6 +117,10 @@ impl Checkpoint {
     /// Adds what also holds on another timeline, from a checkpoint in the backup store.
     pub(crate) fn merge_stored(&mut self, stored: &Checkpoint) {
         self.merge_gaps(stored);
+        stored
+            .replay
+            .into_iter()
+            .for_each(|done| self.set_replay(done));
         self.tenure = self.tenure.max(match stored.volume == self.volume {
             true => stored.tenure,
             false => stored.tenure.min(Tenure::Former),
@@ -139,6 +143,7 @@ impl Checkpoint {
         let is_news = |known: ReplayProgress| (known.id, known.at) <= (progress.id, progress.at);
         if self.replay.is_none_or(is_news) {
             self.replay = Some(progress);
+            self.start = self.start.map(|start| start.min(progress.from));
         }
     }
 
@@ -165,6 +170,7 @@ impl Checkpoint {
             exported: self.exported,
             tenure: self.tenure,
             volume: self.volume,
+            replay: self.replay,
             gaps: self.gaps.clone(),
             ..Checkpoint::default()
         };

@@ -60,7 +60,7 @@ pub enum Content {
 pub enum Refusal {
     /// It is another cluster's.
     #[error(
-        "the sink has the history of another cluster or of a restored copy; give one of them another 'schema' or another 'index.prefix'. If a copy has taken it from this cluster, stop the copy and run 'skep exporters enable' (see 'Recovery' in docs/guides/exporters.md)"
+        "the sink has the history of another cluster or of a restored copy; give one of them another 'schema' or another 'index.prefix'. If a copy has taken it from this cluster, stop the copy and run 'skep exporters enable' (see 'Recovery' in docs/guides/exporters.md). If it is this cluster's after all, the sink's guide says how to reset its position"
     )]
     Foreign,
     /// A later timeline has it.
@@ -119,9 +119,8 @@ pub fn decide(checkpoint: &Checkpoint, sink: &SinkState, history: &History) -> D
     let replayed = sink.claim.as_ref().and_then(|claim| claim.replayed);
     let has = match replayed.zip(checkpoint.replay) {
         Some(((id, at), replay)) if id == replay.id && at < replay.at => has.min(at),
-        Some(((id, _), replay)) if id < replay.id && replay.from < replay.at => {
-            has.min(replay.from)
-        }
+        // It may lack earlier replays too.
+        Some(((id, _), replay)) if id < replay.id => Position(0),
         _ => has,
     };
     let has = has.max(start(checkpoint, sink).max(history.beginning).min(end));
@@ -139,10 +138,7 @@ pub fn decide(checkpoint: &Checkpoint, sink: &SinkState, history: &History) -> D
 /// The position after which the sink is due all records. That of an older sink is unknown.
 fn start(checkpoint: &Checkpoint, sink: &SinkState) -> Position {
     let is_older = sink.claim.is_some() && checkpoint.tenure == Tenure::Never;
-    let start = checkpoint.start.filter(|_| !is_older).unwrap_or_default();
-    checkpoint
-        .replay
-        .map_or(start, |replay| start.min(replay.from))
+    checkpoint.start.filter(|_| !is_older).unwrap_or_default()
 }
 
 /// What a sink that stores its position has, if the cluster may write to it.

@@ -41,3 +41,6 @@ pub const TRUNCATED_TEXT_BYTES: usize = 255;
 
 /// How often an idle partition shows that its cluster is alive. A restored copy waits for 30 s.
 pub const HEARTBEAT: Duration = Duration::from_secs(5);
+
+/// Rows among which a table's witness is sought, at each write while the table has none.
+pub const WITNESS_ROWS_MAX: usize = 256;

@@ -231,6 +231,16 @@ impl Partition<'_> {
         format!("partition_id = {id} AND {key} > $1 AND {key} <= $2")
     }
 
+    /// Its rows have keys after the first number, up to the second.
+    pub fn keys(self, table: &Table) -> (i64, i64) {
+        if !table.has_instance() || table.entity == Entity::DecisionInstance {
+            return (i64::MIN, i64::MAX);
+        }
+        let partition = PartitionId(self.id.cast_unsigned());
+        let last = Key::new(partition, Key(i64::MAX).counter());
+        (Key::new(partition, 0).0 - 1, last.0)
+    }
+
     /// Runs statements for one range of a shelf's keys after the other. An index for these rare
     /// statements would slow down every write.
     pub fn in_portions(
@@ -239,15 +249,8 @@ impl Partition<'_> {
         shelf: Shelf,
         statements: &[String],
     ) -> Result<(), Error> {
-        let (name, key, id) = (table.on(shelf), table.key(), self.id);
-        let (mut after, end) = (i64::MIN, i64::MAX);
-        let end = if table.has_instance() && table.entity != Entity::DecisionInstance {
-            let partition = PartitionId(id.cast_unsigned());
-            after = Key::new(partition, 0).0 - 1;
-            Key::new(partition, Key(end).counter()).0
-        } else {
-            end
-        };
+        let (name, key) = (table.on(shelf), table.key());
+        let (mut after, end) = self.keys(table);
         let next = format!(
             "SELECT max({key}) FROM (SELECT {key} FROM {name} WHERE {key} > $1 AND {key} <= $2 \
              ORDER BY {key} LIMIT {STATEMENT_ROWS_MAX}) portion"

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use tracing::warn;
 
-use super::{Checkpoint, CheckpointStore};
+use super::{Checkpoint, CheckpointStore, ReplayProgress};
 use crate::limits::{FOLLOW, PUBLISH_CHECK, PUBLISH_INTERVAL};
 use crate::status::time_since;
 use crate::{Feed, SinkKind, Status};
@@ -79,13 +79,14 @@ impl Publisher {
     /// Stores the checkpoint if it has changed and that is due.
     pub fn publish(&mut self, is_last: bool) -> Result<(), String> {
         self.read()?;
+        let own = self.status.checkpoint();
         // The rest describes this log and this node.
         let checkpoint = Checkpoint {
             progress: None,
             mark: None,
             contested_until: 0,
-            replay: None,
-            ..self.status.checkpoint()
+            replay: own.replay.filter(ReplayProgress::is_done),
+            ..own
         };
         let (backup, timeline) = (self.status.last_backup(), self.store.timeline());
         let is_due = self.published.as_ref().is_none_or(|(before, of, at)| {

@@ -149,13 +149,13 @@ fn a_refused_cluster_leaves_an_emptied_sink_to_its_owner() {
 #[test]
 fn a_sink_from_before_a_replay_gets_the_replayed_records_again() {
     let (from, until) = (Position(1), Position(8));
-    let replay = Some(crate::ReplayProgress {
+    let replay = crate::ReplayProgress {
         id: 1,
         from,
         at: until,
         until,
-    });
-    let case = Case::new(SinkKind::Records).with(|it| it.checkpoint.replay = replay);
+    };
+    let case = Case::new(SinkKind::Records).with(|it| it.checkpoint.set_replay(replay));
     for (replayed, expected) in [
         (None, 6),
         (Some((1, 8)), 6),

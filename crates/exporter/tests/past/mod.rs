@@ -62,6 +62,7 @@ struct Stored {
     records: Vec<i64>,
     position: Option<SinkPosition>,
     has_diverged: bool,
+    is_stream: bool,
     is_replaying: bool,
     /// The next record hangs between two waits at this barrier.
     hang: Option<Arc<Barrier>>,
@@ -109,7 +110,10 @@ impl Exporter for Sink {
         Ok(())
     }
     fn kind(&self) -> SinkKind {
-        SinkKind::Records
+        match self.0.try_lock().is_ok_and(|stored| stored.is_stream) {
+            true => SinkKind::Stream,
+            false => SinkKind::Records,
+        }
     }
     fn state(&self) -> SinkState {
         let claim = self.position().map(|at| Claim {

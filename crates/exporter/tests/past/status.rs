@@ -27,6 +27,23 @@ fn only_a_working_sink_shows_a_lag_of_0() {
     assert_eq!(worker.status().reported_lag().0, Some(4));
 }
 
+#[test]
+fn a_connection_alone_does_not_end_the_failure_of_a_stream() {
+    let (place, log, archive) = written();
+    let (mut worker, sink) = with_sink(&place, &log, archive, (7, 6, 0));
+    *sink.0.lock().unwrap() = Stored {
+        is_stream: true,
+        ..Stored::default()
+    };
+    worker.status().committed(Position(10), 1_000);
+    worker.failed("refused".to_owned());
+    worker.open().unwrap();
+    worker.flush(Phase::Exporting).unwrap();
+    assert!(worker.status().failure().is_some());
+    drain(&mut worker, &log).unwrap();
+    assert_eq!(worker.status().failure(), None);
+}
+
 const REPLAY: ReplayProgress = ReplayProgress {
     id: 5,
     from: Position(0),

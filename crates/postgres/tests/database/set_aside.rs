@@ -254,3 +254,26 @@ fn rows_of_a_partition_that_a_restore_removes_are_set_aside_and_return() {
     commit(&mut added, UNDONE, batch([]));
     assert_eq!(counts(), "1|0");
 }
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn a_truncated_table_is_noticed_also_after_an_earlier_release_has_written() {
+    let server = Server::start();
+    let mut sink = server.sink(1);
+    commit(&mut sink, FIRST, batch([active(1, 10), active(2, 20)]));
+    server.sql("UPDATE skep.exporter_position SET witnesses = NULL");
+    commit(&mut sink, FIRST, batch([]));
+    for (change, is_incomplete) in [
+        (
+            "DELETE FROM skep.process_instance WHERE position = 20",
+            false,
+        ),
+        ("TRUNCATE skep.process_instance", true),
+    ] {
+        server.sql(change);
+        server.sql("VACUUM FULL");
+        let written = sink.commit(Some(&checkpoint(FIRST)), &checkpoint(FIRST), &batch([]));
+        sink.open().unwrap();
+        assert_eq!([written.is_err(), sink.is_incomplete()], [is_incomplete; 2]);
+    }
+}

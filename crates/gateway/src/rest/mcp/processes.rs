@@ -155,14 +155,16 @@ correlated => Ok(Some(Output::Structured(correlated?))),
 /// A message that starts several processes would return the instance of any of them.
 async fn check_unshared(api: &Api<'_>, subscription: &Value) -> Result<(), ToolError> {
     let search = json!({"filter": {
-        "messageName": subscription["messageName"],
-        "tenantId": subscription["tenantId"],
-        "messageSubscriptionType": "START_EVENT",
-        "messageSubscriptionState": {"$neq": "DELETED"},
-        "processDefinitionId": {"$neq": subscription["processDefinitionId"]},
+    "messageName": subscription["messageName"],
+    "tenantId": subscription["tenantId"],
+    "messageSubscriptionType": "START_EVENT",
+    "messageSubscriptionState": {"$neq": "DELETED"},
     }});
     let found = api.fetch(&SEARCH, Input::body(search.to_string())).await?;
-    let Some(other) = found["items"].get(0) else {
+    let mut all = found["items"].as_array().into_iter().flatten();
+    let Some(other) =
+        all.find(|it| it["processDefinitionId"] != subscription["processDefinitionId"])
+    else {
         return Ok(());
     };
     let (message, process) = (

@@ -82,6 +82,13 @@ fn trace_survives_a_restart_and_an_outage_holds_no_log() {
         status(&place).to_string().contains("cannot be reached")
     });
     broker.line("spans cannot be sent");
+    let replay = [
+        "exporters",
+        "replay",
+        "traces",
+        "--from=2020-01-01T00:00:00Z",
+    ];
+    assert!(place.fails(&replay).1.contains("Traces cannot be replayed"));
     let position = || status(&place)["position"].as_i64();
     let failing = position().max(before);
     orders::create(&place, 1);
