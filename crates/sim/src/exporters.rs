@@ -159,11 +159,10 @@ impl World {
         }
     }
 
-    /// A sink's position may pass a gap a moment before the other replicas and the store have it.
+    /// A sink, or a new leader that asks the former one, may pass a gap a moment before the other
+    /// replicas and the store have it.
     fn lose_unshared_gaps(&mut self) {
-        if self.setup.kind.keeps_position() {
-            self.logged.append(&mut self.cluster.unshared_gaps);
-        }
+        self.logged.append(&mut self.cluster.unshared_gaps);
     }
 
     fn recover(&mut self) -> &'static str {
