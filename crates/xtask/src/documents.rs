@@ -1,11 +1,9 @@
 //! Checks what the documents say about tests: each named test must exist, and some tables must be
 //! complete.
 
-mod engine;
 mod limits;
 mod metrics;
 pub mod prose;
-mod rest;
 mod tables;
 
 use std::collections::BTreeSet;
@@ -21,10 +19,6 @@ const UNDERSCORES_MIN: usize = 3;
 
 const ARCHITECTURE: &str = "ARCHITECTURE.md";
 
-const CONFORMANCE: &str = "docs/internals/conformance-backup.md";
-/// Number of statements about Zeebe's own tests.
-const STATEMENTS: usize = 75;
-
 const EXIT_CODES: &str = "docs/reference/exit-codes.md";
 const FAILURES: &str = "docs/internals/testing.md";
 /// Exit codes from here on belong to a restore; 1 is an internal error, which no test causes.
@@ -38,15 +32,6 @@ pub fn problems(repository: &Repository) -> Vec<String> {
         let path = document.path.to_string_lossy();
         if path.starts_with(NAMING_TESTS) && !path.starts_with(NAMING_FIELDS) {
             problems.extend(unknown_tests(document, &known));
-        }
-        if path == CONFORMANCE {
-            problems.extend(of_conformance(document));
-        }
-        if path == rest::PATH {
-            problems.extend(rest::problems(document));
-        }
-        if path == engine::PATH {
-            problems.extend(engine::problems(document, repository));
         }
         if path == limits::PATH {
             problems.extend(limits::problems(document, &repository.crates));
@@ -111,37 +96,6 @@ fn cells(line: &str) -> Vec<&str> {
     inner.map_or_else(Vec::new, |row| row.split('|').map(str::trim).collect())
 }
 
-/// Checks that every statement has its row, in order, and that the total is right.
-fn of_conformance(document: &Document) -> Vec<String> {
-    let rows: Vec<Vec<&str>> = document.text.lines().map(cells).collect();
-    let numbered = rows
-        .iter()
-        .filter(|row| row.len() == 4 && row[0].parse::<usize>().is_ok());
-    let numbered: Vec<_> = numbered.collect();
-    let path = document.path.display();
-    let mut problems = Vec::new();
-    if !numbered
-        .iter()
-        .map(|row| row[0].parse().ok())
-        .eq((1..=STATEMENTS).map(Some))
-    {
-        problems.push(format!("{path}: not one row for each of 1 to {STATEMENTS}"));
-    }
-    let count = |how| numbered.iter().filter(|row| row[2] == how).count();
-    let (same, other, none) = (count("same"), count("other"), count("none"));
-    let sum = format!("{STATEMENTS} rows: {same} same, {other} other, {none} none.");
-    if !document.text.lines().any(|line| line == sum) {
-        problems.push(format!("{path}: the sum is: {sum}"));
-    }
-    for row in numbered
-        .iter()
-        .filter(|row| row[2] != "none" && !row[3].contains('`'))
-    {
-        problems.push(format!("{path}: row {} names no test", row[0]));
-    }
-    problems
-}
-
 /// Finds crates that no table of ARCHITECTURE.md names.
 fn crates_without_a_row(architecture: &str, crates: &[Crate]) -> Vec<String> {
     let rows: Vec<&str> = architecture
@@ -177,7 +131,7 @@ mod tests {
 
     fn document(text: &str) -> Document {
         Document {
-            path: CONFORMANCE.into(),
+            path: FAILURES.into(),
             text: text.to_owned(),
         }
     }
@@ -188,24 +142,8 @@ mod tests {
         let text = "`it_does_what_it_should`, `it_did_what_it_should`, `partition_count`, it_is_not_quoted_here";
         assert_eq!(
             unknown_tests(&document(text), &known),
-            ["docs/internals/conformance-backup.md:1: there is no test it_did_what_it_should"]
+            ["docs/internals/testing.md:1: there is no test it_did_what_it_should"]
         );
-    }
-
-    #[test]
-    fn a_missing_row_a_wrong_sum_and_a_row_without_a_test_are_found() {
-        let rows = |skip| {
-            let rows = (1..=STATEMENTS).filter(move |number| *number != skip);
-            rows.map(|number| format!("| {number} | it holds | same | `test` |\n"))
-                .collect::<String>()
-        };
-        let whole = format!("75 rows: 75 same, 0 other, 0 none.\n{}", rows(0));
-        assert!(of_conformance(&document(&whole)).is_empty());
-        assert_eq!(of_conformance(&document(&rows(0))).len(), 1);
-        let without_7 = format!("75 rows: 74 same, 0 other, 0 none.\n{}", rows(7));
-        assert_eq!(of_conformance(&document(&without_7)).len(), 1);
-        let untested = whole.replacen("`test`", "surely", 1);
-        assert_eq!(of_conformance(&document(&untested)).len(), 1);
     }
 
     #[test]
