@@ -28,6 +28,7 @@ const LEVELS: &[&[&str]] = &[
         "sim-os",
         "query",
         "console",
+        "rocksdb-reader",
         "reference",
         "xtask",
     ],
