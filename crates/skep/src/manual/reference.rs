@@ -8,6 +8,45 @@ use crate::cli::Cli;
 
 /// An option of so many commands is described once.
 const SHARED_MIN: usize = 3;
+/// The heading of such options, unless they are in a group.
+const SHARED: &str = "Shared options";
+
+/// Shared options that always occur together, so that a command links to them as a whole.
+struct Group {
+    link: &'static str,
+    heading: &'static str,
+    options: &'static [&'static str],
+}
+
+const GROUPS: [Group; 2] = [
+    Group {
+        link: "[TLS](#tls-options)",
+        heading: "TLS options",
+        options: &["tls-ca", "tls-certificate", "tls-key"],
+    },
+    Group {
+        link: "[credentials](#credential-options)",
+        heading: "Credential options",
+        options: &[
+            "username",
+            "password",
+            "token",
+            "client-id",
+            "client-secret",
+            "authorization-server",
+            "audience",
+            "scope",
+        ],
+    },
+];
+
+/// The description of a command, or of several that differ only in their parent.
+struct Section {
+    names: Vec<String>,
+    usages: Vec<String>,
+    about: String,
+    details: String,
+}
 
 /// A command with the options that it does not have from the one above it.
 struct Described {
@@ -62,8 +101,16 @@ fn entry(argument: &Arg) -> String {
 /// The entries of a command: its own options, and the names of those that are described once.
 fn entries(own: &[&Arg], shared: &[&Arg]) -> String {
     let mut text: String = own.iter().map(|argument| entry(argument)).collect();
-    let names = shared.iter().filter_map(|argument| argument.get_long());
-    let names: Vec<_> = names.map(|name| format!("`--{name}`")).collect();
+    let mut options: Vec<&str> = shared.iter().filter_map(|one| one.get_long()).collect();
+    let mut links = Vec::new();
+    for group in &GROUPS {
+        if group.options.iter().all(|option| options.contains(option)) {
+            options.retain(|option| !group.options.contains(option));
+            links.push(group.link.to_owned());
+        }
+    }
+    let names = options.iter().map(|name| format!("`--{name}`"));
+    let names: Vec<_> = names.chain(links).collect();
     if !names.is_empty() {
         text.push_str(&skep_reference::item(&format!(
             "[Shared options](#shared-options): {}.",
@@ -71,6 +118,40 @@ fn entries(own: &[&Arg], shared: &[&Arg]) -> String {
         )));
     }
     text
+}
+
+/// The words of a command's name before its parent, the parent, and its last word.
+fn parts(name: &str) -> (&str, &str, &str) {
+    let (rest, last) = name.rsplit_once(' ').unwrap_or_default();
+    let (first, parent) = rest.rsplit_once(' ').unwrap_or_default();
+    (first, parent, last)
+}
+
+impl Section {
+    fn is_like(&self, other: &Self) -> bool {
+        let (first, _, last) = parts(&self.names[0]);
+        let (other_first, _, other_last) = parts(&other.names[0]);
+        (first, last) == (other_first, other_last)
+            && self.about == other.about
+            && self.details == other.details
+    }
+
+    fn text(&self) -> String {
+        let mut heading = self.names[0].clone();
+        if self.names.len() > 1 {
+            let (first, _, last) = parts(&self.names[0]);
+            let parents: Vec<_> = self.names.iter().map(|name| parts(name).1).collect();
+            heading = format!("{first} {{{}}} {last}", parents.join(", "));
+        }
+        let mut text = format!("### {heading}\n\n{}.\n\n", self.about);
+        // Without required options or alternatives, a usage only repeats heading and entries.
+        let adds_something = |usage: &String| usage.contains("--") || usage.contains('\n');
+        if self.usages.iter().any(adds_something) {
+            let usage = self.usages.join("\n");
+            text.push_str(&format!("```text\n{usage}\n```\n\n"));
+        }
+        text + &self.details
+    }
 }
 
 #[test]
@@ -85,30 +166,48 @@ fn the_manual_lists_every_command_and_option() {
     }
     let is_shared =
         |argument: &&Arg| argument.get_long().is_some() && counts[&entry(argument)] >= SHARED_MIN;
-    let mut text = String::new();
+    let mut sections: Vec<Section> = Vec::new();
     let mut described_once = Vec::new();
     for Described { command, arguments } in &mut commands {
-        let name = command.get_bin_name().expect("it has been built");
-        let about = command.get_about().expect("clap has a help text");
-        text.push_str(&format!("### {name}\n\n{about}.\n\n"));
-        let usage = command.render_usage().to_string();
-        let usage = usage.trim_start_matches("Usage: ");
-        text.push_str(&format!("```text\n{usage}\n```\n\n"));
         let (shared, own): (Vec<&Arg>, Vec<&Arg>) = arguments.iter().partition(is_shared);
-        let entries = entries(&own, &shared);
-        if !entries.is_empty() {
-            text.push_str(&format!("{entries}\n"));
+        let mut details = entries(&own, &shared);
+        if !details.is_empty() {
+            details.push('\n');
         }
         if let Some(more) = command.get_after_help() {
-            text.push_str(&format!("```text\n{more}\n```\n\n"));
+            details.push_str(&format!("```text\n{more}\n```\n\n"));
         }
-        for argument in shared.into_iter().map(entry) {
-            if !described_once.contains(&argument) {
-                described_once.push(argument);
+        let usage = command.render_usage().to_string();
+        let name = command.get_bin_name().expect("it has been built");
+        let about = command.get_about().expect("clap has a help text");
+        let section = Section {
+            names: vec![name.to_owned()],
+            usages: vec![usage.trim_start_matches("Usage: ").to_owned()],
+            about: about.to_string(),
+            details,
+        };
+        match sections.iter_mut().find(|other| other.is_like(&section)) {
+            Some(other) => {
+                other.names.extend(section.names);
+                other.usages.extend(section.usages);
+            }
+            None => sections.push(section),
+        }
+        for argument in shared {
+            let name = argument.get_long().unwrap_or_default();
+            let group = GROUPS.iter().find(|group| group.options.contains(&name));
+            let described = (group.map_or(SHARED, |group| group.heading), entry(argument));
+            if !described_once.contains(&described) {
+                described_once.push(described);
             }
         }
     }
-    text.push_str("### Shared options\n\n");
-    text.extend(described_once);
+    let mut text: String = sections.iter().map(Section::text).collect();
+    for heading in std::iter::once(SHARED).chain(GROUPS.map(|group| group.heading)) {
+        text.push_str(&format!("### {heading}\n\n"));
+        let below = described_once.iter().filter(|(of, _)| *of == heading);
+        text.extend(below.map(|(_, entry)| entry.as_str()));
+        text.push('\n');
+    }
     skep_reference::check("command-line.md", "-p skep the_manual_lists", &text);
 }
