@@ -12,6 +12,8 @@ fn shell(dist: &Path, command: &str) -> String {
         .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."))
         .env("SKEP_DIST", dist)
         .env("SKEP_XTASK", env!("CARGO_BIN_EXE_xtask"))
+        .env("SOURCE_DATE_EPOCH", "1700000000")
+        .env_remove("SKEP_PROGRAM_ARM64")
         .output()
         .unwrap();
     let errors = String::from_utf8_lossy(&output.stderr);
@@ -34,6 +36,11 @@ fn every_package_has_the_notices_of_what_is_linked() {
         ))
     };
     run("sha256sum --check SHA256SUMS");
+    // A later run with another umask writes the same bytes.
+    let again = r#"cp "$SKEP_DIST/SHA256SUMS" "$SKEP_DIST/first" && umask 077
+        SKEP_PROGRAM="$SKEP_DIST/program" ./release
+        diff "$SKEP_DIST/first" "$SKEP_DIST/SHA256SUMS" >&2"#;
+    shell(&dist, again);
 
     let notices = notices_in("gzip -dc skep-distribution-*.tar.gz");
     let section = |name: &str| {
@@ -60,5 +67,17 @@ fn every_package_has_the_notices_of_what_is_linked() {
     if Path::new("/usr/bin/dpkg-shlibdeps").exists() {
         assert!(notices_in("dpkg-deb --fsys-tarfile skep_*.deb") == notices);
         assert!(run("dpkg-deb --field skep_*.deb Depends").contains("libc6 (>= "));
+    }
+
+    // Without pip, the wheel cannot be installed.
+    if run("python3 -m pip --version || true").starts_with("pip ") {
+        let wheel = r"python3 -m pip install --quiet --no-index --target wheel skep_broker-*.whl
+            wheel/bin/skep
+            cat wheel/*.dist-info/licenses/THIRD-PARTY-NOTICES";
+        assert!(run(wheel) == notices);
+        let needed = run(r"objdump -T program | grep -oP 'GLIBC_2\.\K\d+' | sort -n | tail -1");
+        let minor = needed.trim().parse::<u32>().unwrap().max(17);
+        let tag = format!("-py3-none-manylinux_2_{minor}_");
+        assert!(run("cat SHA256SUMS").contains(&tag), "{tag}");
     }
 }
