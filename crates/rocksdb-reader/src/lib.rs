@@ -9,6 +9,9 @@
 //! merge operands, blob files, wide columns, compression dictionaries, prepared transactions, and
 //! compressed or recycled write-ahead logs. Filters and hash indexes are skipped.
 //!
+//! Two states that RocksDB accepts are reported as damage: a table that the MANIFEST has never
+//! listed, and an ingested table that `write_global_seqno` has changed in place.
+//!
 //! One loss is invisible in the format: a write-ahead log that is absent, or cut exactly between
 //! two records, looks like an earlier state.
 
@@ -25,6 +28,8 @@ mod scan;
 mod table;
 #[cfg(feature = "testkit")]
 pub mod testkit;
+#[cfg(test)]
+mod tests;
 mod wal;
 
 pub use database::Database;

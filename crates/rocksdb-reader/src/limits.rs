@@ -23,8 +23,8 @@ pub const REPLAYED_BYTES: usize = 1024 * MIB;
 /// Names and key ranges of the tables in a MANIFEST. A table needs about 200 bytes.
 pub const MANIFEST_BYTES: usize = 128 * MIB;
 
-/// Overlapping tables and levels; a scan holds a block and a file descriptor for each. RocksDB
-/// stops writes at 36 tables on level 0 by default.
+/// Overlapping tables and levels; a scan holds a block for each. RocksDB stops writes at 36 tables
+/// on level 0 by default.
 pub const SORTED_RUNS: usize = 512;
 
 /// The file CURRENT, which holds one file name.

@@ -240,3 +240,36 @@ fn skip_file_fields(input: &mut Input<'_>) -> Result<(), Fault> {
         };
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn replayed(records: &[&[u8]]) -> Result<(), Fault> {
+        let mut manifest = Manifest::default();
+        for record in [&b"\x02\x00\x03\x02\x04\x00"[..]].iter().chain(records) {
+            manifest.apply(Edit::decode(record)?)?;
+        }
+        manifest.check()
+    }
+
+    #[test]
+    fn atomic_group_must_be_complete() {
+        let (first, last) = (b"\xac\x02\x01", b"\xac\x02\x00");
+        assert_eq!(replayed(&[first, last]), Ok(()));
+        assert!(matches!(replayed(&[first]), Err(Fault::Damaged(_))));
+        assert!(matches!(
+            replayed(&[first, b"\x02\x01"]),
+            Err(Fault::Damaged(_))
+        ));
+    }
+
+    #[test]
+    fn unknown_tag_is_skipped_only_if_marked_ignorable() {
+        assert_eq!(replayed(&[b"\xff\x40\x02\x00\x00"]), Ok(()));
+        assert!(matches!(
+            replayed(&[b"\xff\x01\x00"]),
+            Err(Fault::Unsupported(_))
+        ));
+    }
+}

@@ -129,6 +129,8 @@ struct TableWriter {
     file: BufWriter<File>,
     size: u64,
     rows: u64,
+    key_bytes: u64,
+    value_bytes: u64,
     block: BlockWriter,
     index: BlockWriter,
     /// The first and the latest internal key.
@@ -142,6 +144,8 @@ impl TableWriter {
             file: BufWriter::with_capacity(1 << 20, File::create_new(path)?),
             size: 0,
             rows: 0,
+            key_bytes: 0,
+            value_bytes: 0,
             block: BlockWriter::default(),
             index: BlockWriter::default(),
             smallest: Vec::new(),
@@ -156,6 +160,8 @@ impl TableWriter {
             self.smallest = self.largest.clone();
         }
         self.rows += 1;
+        self.key_bytes += self.largest.len() as u64;
+        self.value_bytes += value.len() as u64;
         self.block.add(&self.largest, value);
         if self.block.bytes.len() >= BLOCK_SIZE {
             self.write_data()?;
@@ -193,6 +199,9 @@ impl TableWriter {
         properties.add(b"rocksdb.comparator", manifest::BYTEWISE);
         properties.add(b"rocksdb.data.size", &varints(&[self.size]));
         properties.add(b"rocksdb.num.entries", &varints(&[self.rows]));
+        // RocksDB divides by the sum of these two.
+        properties.add(b"rocksdb.raw.key.size", &varints(&[self.key_bytes]));
+        properties.add(b"rocksdb.raw.value.size", &varints(&[self.value_bytes]));
         let index = std::mem::take(&mut self.index).finish();
         let index = self.write_block(index, 0)?;
         let mut metaindex = BlockWriter::default();

@@ -36,3 +36,30 @@ pub fn replay(batch: &[u8], rows: &mut Rows) -> Result<(), Fault> {
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn replayed(count: u8, entries: &[u8]) -> Result<Rows, Fault> {
+        let batch = [&[9, 0, 0, 0, 0, 0, 0, 0, count, 0, 0, 0], entries].concat();
+        let mut rows = Rows::default();
+        replay(&batch, &mut rows)?;
+        rows.sort();
+        Ok(rows)
+    }
+
+    #[test]
+    fn single_deletion_hides_an_earlier_value() {
+        let rows = replayed(2, b"\x0d\x01\x01k\x01v\x03\x02xy\x07\x01k").unwrap();
+        let newest = rows.find(b"k").unwrap();
+        assert_eq!((newest.sequence(), newest.live_value()), (10, None));
+    }
+
+    #[test]
+    fn merge_operand_and_wrong_count_are_errors() {
+        let merge = replayed(1, b"\x02\x01k\x01v").err();
+        assert_eq!(merge, Some(Fault::unsupported("merge operands")));
+        assert!(matches!(replayed(2, b"\x00\x01k"), Err(Fault::Damaged(_))));
+    }
+}
