@@ -2,7 +2,7 @@
 # The suites of tests that need more than Rust: which tests belong to each, and what it needs of the
 # machine. A test joins a suite by the reason of its #[ignore]. ./test and install-tools read this.
 
-suites="lints disks postgresql opensearch kafka seaweedfs s3 emulators haproxy nginx promtool python go node java browser"
+suites="lints disks postgresql opensearch kafka seaweedfs s3 emulators haproxy nginx promtool kubernetes python go node java browser"
 # Exhaustive repetitions of what other tests try at random. The suite `releases` is left to the campaign too.
 campaign_only="role_changes_survive_a_fault_at_each_write"
 campaign_only+=" real_server_shows_losses_and_nothing_else"
@@ -21,6 +21,7 @@ words_of() {
     emulators) echo emulator ;;
     haproxy) echo HAProxy ;;
     nginx | promtool) echo "$1" ;;
+    kubernetes) echo kube-apiserver ;;
     python) echo 'Python|pyzeebe|camunda-orchestration-sdk' ;;
     go) echo 'zbctl|Go client' ;;
     node) echo 'Node.js|@camunda8|zeebe-node|c8ctl|oidc-provider' ;;
@@ -64,7 +65,7 @@ obstacle_of() {
     # Root installs toolchains with apt.
     toolchain() { has "$1" || has_apt || missing+=("$2"); }
     case $1 in
-    runner | lints | postgresql | seaweedfs | opensearch) has_conda || missing+=("micromamba, mamba or conda") ;;&
+    runner | lints | postgresql | seaweedfs | opensearch | kubernetes) has_conda || missing+=("micromamba, mamba or conda") ;;&
     opensearch) has python3 || missing+=(Python) ;;
     s3 | emulators | go | otlp) toolchain go Go ;;&
     emulators | node | browser) toolchain npm "Node.js with npm" ;;&

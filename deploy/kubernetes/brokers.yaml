@@ -1,8 +1,28 @@
-# Brokers and gateways find one another by the service skep.
+# Generated from deploy/helm/skep by tools/manifests.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: skep
+  labels:
+    app: skep
+    app.kubernetes.io/component: broker
+    app.kubernetes.io/instance: skep
+    app.kubernetes.io/name: skep
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: skep}
+---
 apiVersion: v1
 kind: Service
 metadata:
   name: skep
+  labels:
+    app: skep
+    app.kubernetes.io/component: broker
+    app.kubernetes.io/instance: skep
+    app.kubernetes.io/name: skep
+    skep-metrics: skep
 spec:
   clusterIP: None
   # Brokers find one another before they are ready: a partition is ready when it has a leader.
@@ -12,20 +32,17 @@ spec:
     - {name: internal, port: 26502}
     - {name: management, port: 9600}
 ---
-# Of three replicas two must be there.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: skep
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app: skep}
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: skep
+  labels:
+    app: skep
+    app.kubernetes.io/component: broker
+    app.kubernetes.io/instance: skep
+    app.kubernetes.io/name: skep
+  annotations:
+    checksum/claims: e98e39239533dbb5f61e871df83acc652b7c41c483c158652a9802eb318cce86
 spec:
   serviceName: skep
   replicas: 3
@@ -35,18 +52,26 @@ spec:
     matchLabels: {app: skep}
   template:
     metadata:
-      labels: {app: skep}
+      labels:
+        app: skep
+        app.kubernetes.io/component: broker
+        app.kubernetes.io/instance: skep
+        app.kubernetes.io/name: skep
       annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "9600"
+        checksum/config: 592a837547118b570560f6ce6ced11bb0b854e5b4ad048b858a3086c0843c51f
         prometheus.io/path: /actuator/prometheus
+        prometheus.io/port: "9600"
+        prometheus.io/scrape: "true"
     spec:
-      securityContext:
-        runAsUser: 1000
-        runAsNonRoot: true
-        fsGroup: 1000
       # Longer than writing back what is in memory takes.
       terminationGracePeriodSeconds: 60
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -60,59 +85,79 @@ spec:
                 topologyKey: topology.kubernetes.io/zone
                 labelSelector:
                   matchLabels: {app: skep}
+      volumes:
+        - {name: tmp, emptyDir: {}}
       containers:
         - name: broker
-          image: skep
           args: [broker]
+          image: skep:0.2.0
+          imagePullPolicy: IfNotPresent
           envFrom:
             - configMapRef: {name: skep}
-            - secretRef: {name: skep-s3}
-            - secretRef: {name: skep-clients, optional: true}
+            - secretRef:
+                name: skep-s3
+            - secretRef:
+                name: skep-clients
+                optional: true
           env:
             - name: POD_NAME
               valueFrom:
-                fieldRef: {fieldPath: metadata.name}
-            # The number behind the last dash counts: skep-0, skep-1, skep-2.
+                fieldRef:
+                  fieldPath: metadata.name
             - name: ZEEBE_BROKER_CLUSTER_NODEID
               value: $(POD_NAME)
             - name: ZEEBE_BROKER_NETWORK_ADVERTISEDHOST
               value: $(POD_NAME).skep
-            - {name: MANAGEMENT_SERVER_AUTHENTICATION_MODE, value: BASIC}
+            - name: MANAGEMENT_SERVER_AUTHENTICATION_MODE
+              value: BASIC
             - name: MANAGEMENT_SERVER_AUTHENTICATION_BASIC_USERS
               valueFrom:
-                secretKeyRef: {name: skep-management, key: users}
+                secretKeyRef:
+                  key: users
+                  name: skep-management
+          resources:
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp}
+            - {name: data, mountPath: /usr/local/skep/data}
           ports:
             - {name: gateway, containerPort: 26500}
             - {name: rest, containerPort: 8080}
             - {name: internal, containerPort: 26502}
             - {name: management, containerPort: 9600}
-          startupProbe:
-            httpGet: {path: /actuator/health/startup, port: management}
-            periodSeconds: 2
-            failureThreshold: 150
-          readinessProbe:
-            httpGet: {path: /actuator/health/readiness, port: management}
-            periodSeconds: 5
           livenessProbe:
-            httpGet: {path: /actuator/health/liveness, port: management}
-            timeoutSeconds: 10
-            periodSeconds: 10
+            httpGet: {path: /actuator/health/liveness, port: management, scheme: HTTP}
             failureThreshold: 6
-          resources:
-            requests: {cpu: 500m, memory: 512Mi}
-            limits: {memory: 2Gi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
-          volumeMounts:
-            - {name: data, mountPath: /usr/local/skep/data}
+            periodSeconds: 10
+            successThreshold: 1
+            timeoutSeconds: 10
+          readinessProbe:
+            httpGet: {path: /actuator/health/readiness, port: management, scheme: HTTP}
+            failureThreshold: 3
+            periodSeconds: 5
+            successThreshold: 1
+            timeoutSeconds: 1
+          startupProbe:
+            httpGet: {path: /actuator/health/startup, port: management, scheme: HTTP}
+            failureThreshold: 150
+            periodSeconds: 2
+            successThreshold: 1
+            timeoutSeconds: 1
   volumeClaimTemplates:
     - metadata:
         name: data
       spec:
-        accessModes: [ReadWriteOnce]
+        accessModes: ["ReadWriteOnce"]
         resources:
           requests:
             storage: 32Gi

@@ -1,65 +1,139 @@
-# Gateways of their own, for as many clients as there may be. Brokers serve clients as well: this file can be left out, with the service's selector
-# changed to {app: skep}.
+# Generated from deploy/helm/skep by tools/manifests.
+# Brokers serve clients as well: the Deployment can be left out, with the Service's selector changed to {app: skep}.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: skep-gateway
+  labels:
+    app: skep-gateway
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/instance: skep
+    app.kubernetes.io/name: skep
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app: skep-gateway}
+---
 apiVersion: v1
 kind: Service
 metadata:
   name: skep-gateway
+  labels:
+    app: skep-gateway
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/instance: skep
+    app.kubernetes.io/name: skep
 spec:
   selector: {app: skep-gateway}
   ports:
-    - {name: gateway, port: 26500}
-    - {name: rest, port: 8080}
+    - {name: gateway, port: 26500, targetPort: 26500}
+    - {name: rest, port: 8080, targetPort: 8080}
 ---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: skep-gateway
+  labels:
+    app: skep-gateway
+    app.kubernetes.io/component: gateway
+    app.kubernetes.io/instance: skep
+    app.kubernetes.io/name: skep
 spec:
   replicas: 2
   selector:
     matchLabels: {app: skep-gateway}
   template:
     metadata:
-      labels: {app: skep-gateway}
+      labels:
+        app: skep-gateway
+        app.kubernetes.io/component: gateway
+        app.kubernetes.io/instance: skep
+        app.kubernetes.io/name: skep
+      annotations:
+        checksum/config: ac76af8f5a9a2a47b3230f8f8a20b16c25bc980a517637d4c52ec3dacbb11a68
+        prometheus.io/path: /actuator/prometheus
+        prometheus.io/port: "9600"
+        prometheus.io/scrape: "true"
     spec:
+      enableServiceLinks: false
       securityContext:
-        runAsUser: 1000
+        fsGroup: 1000
         runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: skep-gateway}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels: {app: skep-gateway}
+      volumes:
+        - {name: tmp, emptyDir: {}}
       containers:
         - name: gateway
-          image: skep
           args: [gateway]
+          image: skep:0.2.0
+          imagePullPolicy: IfNotPresent
           envFrom:
             - configMapRef: {name: skep}
-            - secretRef: {name: skep-clients, optional: true}
+            - secretRef:
+                name: skep-clients
+                optional: true
           env:
             - name: ZEEBE_GATEWAY_CLUSTER_INITIALCONTACTPOINTS
               value: skep-0.skep:26502,skep-1.skep:26502,skep-2.skep:26502
-            - {name: MANAGEMENT_SERVER_AUTHENTICATION_MODE, value: BASIC}
+            - name: MANAGEMENT_SERVER_AUTHENTICATION_MODE
+              value: BASIC
             - name: MANAGEMENT_SERVER_AUTHENTICATION_BASIC_USERS
               valueFrom:
-                secretKeyRef: {name: skep-management, key: users}
+                secretKeyRef:
+                  key: users
+                  name: skep-management
+          resources:
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 250m
+              memory: 64Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp}
           ports:
             - {name: gateway, containerPort: 26500}
             - {name: rest, containerPort: 8080}
             - {name: management, containerPort: 9600}
-          startupProbe:
-            httpGet: {path: /actuator/health/startup, port: management}
-            periodSeconds: 2
-            failureThreshold: 150
-          readinessProbe:
-            httpGet: {path: /actuator/health/readiness, port: management}
-            periodSeconds: 5
           livenessProbe:
-            httpGet: {path: /actuator/health/liveness, port: management}
-            timeoutSeconds: 10
-            periodSeconds: 10
+            httpGet: {path: /actuator/health/liveness, port: management, scheme: HTTP}
             failureThreshold: 6
-          resources:
-            requests: {cpu: 250m, memory: 64Mi}
-            limits: {memory: 512Mi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+            periodSeconds: 10
+            successThreshold: 1
+            timeoutSeconds: 10
+          readinessProbe:
+            httpGet: {path: /actuator/health/readiness, port: management, scheme: HTTP}
+            failureThreshold: 3
+            periodSeconds: 5
+            successThreshold: 1
+            timeoutSeconds: 1
+          startupProbe:
+            httpGet: {path: /actuator/health/startup, port: management, scheme: HTTP}
+            failureThreshold: 150
+            periodSeconds: 2
+            successThreshold: 1
+            timeoutSeconds: 1
+          # A pod leaves its Service only while it stops, and would refuse new connections meanwhile.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "5"]}

@@ -1,4 +1,6 @@
+# Generated from deploy/helm/skep by tools/manifests.
 # Rebuilds the data of all brokers from a backup, one job for each. Not part of the kustomization: it is run when all is lost.
+# If an overlay sets the brokers' image, set it here too.
 # Never run it while another site is the primary: a restore fences nobody. To rebuild one of two sites, apply deploy/standby/site.
 # First run restore-check.yaml with the same backup or time, and continue only if it succeeds.
 #   kubectl --namespace skep scale statefulset skep --replicas=0     (and wait until no pod is left)
@@ -16,9 +18,52 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: data-skep-0
-  labels: {app: skep}
+  labels:
+    app: skep
+    app.kubernetes.io/component: broker
+    app.kubernetes.io/instance: skep
+    app.kubernetes.io/name: skep
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
 spec:
-  accessModes: [ReadWriteOnce]
+  accessModes: ["ReadWriteOnce"]
+  resources:
+    requests:
+      storage: 32Gi
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: data-skep-1
+  labels:
+    app: skep
+    app.kubernetes.io/component: broker
+    app.kubernetes.io/instance: skep
+    app.kubernetes.io/name: skep
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
+spec:
+  accessModes: ["ReadWriteOnce"]
+  resources:
+    requests:
+      storage: 32Gi
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: data-skep-2
+  labels:
+    app: skep
+    app.kubernetes.io/component: broker
+    app.kubernetes.io/instance: skep
+    app.kubernetes.io/name: skep
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
+spec:
+  accessModes: ["ReadWriteOnce"]
   resources:
     requests:
       storage: 32Gi
@@ -27,18 +72,29 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: skep-restore-0
-  labels: {app: skep-restore}
+  labels:
+    app: skep-restore
+    app.kubernetes.io/component: broker
+    app.kubernetes.io/instance: skep
+    app.kubernetes.io/name: skep
 spec:
   backoffLimit: 3
   template:
     metadata:
-      labels: {app: skep-restore}
+      labels:
+        app: skep-restore
+        app.kubernetes.io/component: broker
+        app.kubernetes.io/instance: skep
+        app.kubernetes.io/name: skep
     spec:
       restartPolicy: Never
+      enableServiceLinks: false
       securityContext:
-        runAsUser: 1000
-        runAsNonRoot: true
         fsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -52,49 +108,69 @@ spec:
                 topologyKey: topology.kubernetes.io/zone
                 labelSelector:
                   matchLabels: {app: skep-restore}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        - name: data
+          persistentVolumeClaim:
+            claimName: data-skep-0
       containers:
         - name: restore
-          image: skep
-          args: [restore, --backupId=BACKUP_ID]
+          args: [restore, "--backupId=BACKUP_ID"]
+          image: skep:0.2.0
+          imagePullPolicy: IfNotPresent
           envFrom:
             - configMapRef: {name: skep}
-            - secretRef: {name: skep-s3}
-            - secretRef: {name: skep-clients, optional: true}
+            - secretRef:
+                name: skep-s3
+            - secretRef:
+                name: skep-clients
+                optional: true
           env:
-            - {name: ZEEBE_BROKER_CLUSTER_NODEID, value: "0"}
+            - name: ZEEBE_BROKER_CLUSTER_NODEID
+              value: "0"
+          resources:
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           volumeMounts:
+            - {name: tmp, mountPath: /tmp}
             - {name: data, mountPath: /usr/local/skep/data}
-      volumes:
-        - name: data
-          persistentVolumeClaim: {claimName: data-skep-0}
----
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: data-skep-1
-  labels: {app: skep}
-spec:
-  accessModes: [ReadWriteOnce]
-  resources:
-    requests:
-      storage: 32Gi
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: skep-restore-1
-  labels: {app: skep-restore}
+  labels:
+    app: skep-restore
+    app.kubernetes.io/component: broker
+    app.kubernetes.io/instance: skep
+    app.kubernetes.io/name: skep
 spec:
   backoffLimit: 3
   template:
     metadata:
-      labels: {app: skep-restore}
+      labels:
+        app: skep-restore
+        app.kubernetes.io/component: broker
+        app.kubernetes.io/instance: skep
+        app.kubernetes.io/name: skep
     spec:
       restartPolicy: Never
+      enableServiceLinks: false
       securityContext:
-        runAsUser: 1000
-        runAsNonRoot: true
         fsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -108,49 +184,69 @@ spec:
                 topologyKey: topology.kubernetes.io/zone
                 labelSelector:
                   matchLabels: {app: skep-restore}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        - name: data
+          persistentVolumeClaim:
+            claimName: data-skep-1
       containers:
         - name: restore
-          image: skep
-          args: [restore, --backupId=BACKUP_ID]
+          args: [restore, "--backupId=BACKUP_ID"]
+          image: skep:0.2.0
+          imagePullPolicy: IfNotPresent
           envFrom:
             - configMapRef: {name: skep}
-            - secretRef: {name: skep-s3}
-            - secretRef: {name: skep-clients, optional: true}
+            - secretRef:
+                name: skep-s3
+            - secretRef:
+                name: skep-clients
+                optional: true
           env:
-            - {name: ZEEBE_BROKER_CLUSTER_NODEID, value: "1"}
+            - name: ZEEBE_BROKER_CLUSTER_NODEID
+              value: "1"
+          resources:
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           volumeMounts:
+            - {name: tmp, mountPath: /tmp}
             - {name: data, mountPath: /usr/local/skep/data}
-      volumes:
-        - name: data
-          persistentVolumeClaim: {claimName: data-skep-1}
----
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: data-skep-2
-  labels: {app: skep}
-spec:
-  accessModes: [ReadWriteOnce]
-  resources:
-    requests:
-      storage: 32Gi
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: skep-restore-2
-  labels: {app: skep-restore}
+  labels:
+    app: skep-restore
+    app.kubernetes.io/component: broker
+    app.kubernetes.io/instance: skep
+    app.kubernetes.io/name: skep
 spec:
   backoffLimit: 3
   template:
     metadata:
-      labels: {app: skep-restore}
+      labels:
+        app: skep-restore
+        app.kubernetes.io/component: broker
+        app.kubernetes.io/instance: skep
+        app.kubernetes.io/name: skep
     spec:
       restartPolicy: Never
+      enableServiceLinks: false
       securityContext:
-        runAsUser: 1000
-        runAsNonRoot: true
         fsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -164,18 +260,38 @@ spec:
                 topologyKey: topology.kubernetes.io/zone
                 labelSelector:
                   matchLabels: {app: skep-restore}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        - name: data
+          persistentVolumeClaim:
+            claimName: data-skep-2
       containers:
         - name: restore
-          image: skep
-          args: [restore, --backupId=BACKUP_ID]
+          args: [restore, "--backupId=BACKUP_ID"]
+          image: skep:0.2.0
+          imagePullPolicy: IfNotPresent
           envFrom:
             - configMapRef: {name: skep}
-            - secretRef: {name: skep-s3}
-            - secretRef: {name: skep-clients, optional: true}
+            - secretRef:
+                name: skep-s3
+            - secretRef:
+                name: skep-clients
+                optional: true
           env:
-            - {name: ZEEBE_BROKER_CLUSTER_NODEID, value: "2"}
+            - name: ZEEBE_BROKER_CLUSTER_NODEID
+              value: "2"
+          resources:
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 512Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           volumeMounts:
+            - {name: tmp, mountPath: /tmp}
             - {name: data, mountPath: /usr/local/skep/data}
-      volumes:
-        - name: data
-          persistentVolumeClaim: {claimName: data-skep-2}

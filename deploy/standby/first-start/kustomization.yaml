@@ -1,8 +1,8 @@
+# Generated from deploy/helm/skep by tools/manifests.
 # The first primary, until its standby follows it; then apply ../site to it as well.
 # Never use it to rebuild a site: its empty brokers would wait for a restore, and not become a standby.
 #   kubectl --context east apply --kustomize deploy/standby/first-start
-# Brokers that already run read the new settings after
-#   kubectl --context east --namespace skep rollout restart statefulset/skep
+# The standby verifies itself at each backup. Choose a retention: docs/guides/backup/schedule.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: skep
@@ -16,5 +16,13 @@ patches:
       metadata: {name: skep}
       data:
         ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS: "true"
-        # The standby verifies itself at each backup. Choose a retention: docs/guides/backup/schedule.md.
-        ZEEBE_BROKER_DATA_BACKUP_SCHEDULE: PT1H
+        ZEEBE_BROKER_DATA_BACKUP_SCHEDULE: "PT1H"
+  - patch: |
+      apiVersion: apps/v1
+      kind: StatefulSet
+      metadata: {name: skep}
+      spec:
+        template:
+          metadata:
+            annotations:
+              checksum/config: 9d5e50eb7312ed8c0202bcfc34131974cb9c9614de40f521b01b76593d28be7d

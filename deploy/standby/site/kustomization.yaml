@@ -1,3 +1,4 @@
+# Generated from deploy/helm/skep by tools/manifests.
 # Either site of a primary and its standby, each in its own Kubernetes cluster:
 #   kubectl --context west apply --kustomize deploy/standby/site
 # Brokers with empty volumes start as a standby, so the first primary begins with ../first-start.
@@ -11,4 +12,14 @@ patches:
       apiVersion: v1
       kind: ConfigMap
       metadata: {name: skep}
-      data: {ZEEBE_BROKER_STANDBY_ENABLED: "true"}
+      data:
+        ZEEBE_BROKER_STANDBY_ENABLED: "true"
+  - patch: |
+      apiVersion: apps/v1
+      kind: StatefulSet
+      metadata: {name: skep}
+      spec:
+        template:
+          metadata:
+            annotations:
+              checksum/config: 36f305f8595e8b624ebe431133f52a2e2ca67d6e416b9f1e5dfe87b4e7915817

@@ -1,12 +1,13 @@
 //! Checks the files in deploy/: they can be parsed, and contain only variables that are used, and
-//! probes and metrics that exist.
+//! probes and metrics that exist. The Helm chart has a suite of its own, in tests/chart.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
-use crate::common::{Place, repository};
+use crate::common::{Place, SKEP, free_port_block, repository, text_of};
 use skep_admin::conditions::Kind;
 use skep_config::properties::PROPERTIES;
 
@@ -38,9 +39,12 @@ fn files(below: &Path) -> Vec<PathBuf> {
     found
 }
 
+/// All files but the chart, whose templates are not YAML yet.
 fn deployment() -> Vec<(PathBuf, String)> {
+    let chart = repository().join("deploy/helm");
     let files = files(&repository().join("deploy")).into_iter();
     files
+        .filter(|path| !path.starts_with(&chart))
         .map(|path| (path.clone(), fs::read_to_string(path).unwrap()))
         .collect()
 }
@@ -193,4 +197,15 @@ fn the_systemd_unit_needs_a_management_password() {
     assert!(error.contains("AUTHENTICATION_BASIC_USERS"), "{error}");
     let config = read(&text.replace("_USERS=", "_USERS=admin:sesame")).unwrap();
     assert!(config.management.authentication.is_some());
+}
+
+#[test]
+#[ignore = "needs kube-apiserver, versitygw, the emulators and promtool; ./test installs them"]
+fn helm_chart_and_manifests_pass_their_suite() {
+    let output = Command::new(repository().join("tests/chart/run"))
+        .env("SKEP_PROGRAM", SKEP)
+        .env("SKEP_FIRST_PORT", free_port_block(96).to_string())
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", text_of(&output));
 }

@@ -1,0 +1,79 @@
+{{/* Translates the values into Skep's settings: .skep.settings, .skep.secrets and .skep.security. */}}
+{{- define "skep.settings" -}}
+{{- $s := .skep }}{{ $b := $s.brokers }}{{ $v := .Values }}{{ $backup := $v.backup -}}
+{{- $given := dict
+  "CLUSTER_CLUSTERSIZE" $b.clusterSize
+  "CLUSTER_PARTITIONSCOUNT" $b.partitionCount
+  "CLUSTER_REPLICATIONFACTOR" $b.replicationFactor
+  "CLUSTER_INITIALCONTACTPOINTS" $s.contactPoints
+  "CLUSTER_CLUSTERNAME" (ternary "" $s.clusterName (eq $s.clusterName "zeebe-cluster"))
+  "GATEWAY_ENABLE" (ternary "" "false" $b.embeddedGateway)
+  "DATA_DIRECTORY" "/usr/local/skep/data"
+  "DATA_DISK_FREESPACE_PROCESSING" $b.data.disk.freeSpace.processing
+  "DATA_BACKUP_STORE" $backup.store
+  "DATA_BACKUP_CONTINUOUS" $backup.continuous
+  "DATA_BACKUP_SCHEDULE" $backup.schedule
+  "DRILL" $v.drill
+  "STANDBY_ENABLED" $v.standby.enabled
+  "STANDBY_LEASE" $v.standby.lease
+  "STANDBY_DELAY" $v.standby.delay -}}
+{{- range $section := list "retention" "s3" "gcs" "azure" -}}
+  {{- range $key, $value := omit (get $backup $section) "existingSecret" "existingSecretKey" -}}
+    {{- $_ := set $given (printf "DATA_BACKUP_%s_%s" $section $key | upper) $value -}}
+  {{- end -}}
+{{- end -}}
+{{- if $backup.filesystem.existingClaim }}{{ $_ := set $given "DATA_BACKUP_FILESYSTEM_BASEPATH" "/usr/local/skep/backups" }}{{ end -}}
+{{- $settings := dict -}}
+{{- range $key, $value := $given -}}
+  {{- if $value }}{{ $_ := set $settings (printf "ZEEBE_BROKER_%s" $key) (include "skep.text" (list $ $key $value)) }}{{ end -}}
+{{- end -}}
+{{- /* A variable would override the user's files. */ -}}
+{{- if not (pick $b.own "zeebebrokerdatabackuponemptystart" "camundadataprimarystoragebackuponemptystart") -}}
+  {{- $_ := set $settings "ZEEBE_BROKER_DATA_BACKUP_ONEMPTYSTART" "wait" -}}
+{{- end -}}
+{{- $_ := set $settings "ZEEBE_LOG_APPENDER" "stackdriver" -}}
+{{- $_ := set $s "settings" $settings -}}
+
+{{- $secrets := dict -}}
+{{- with $backup.s3.existingSecret -}}
+  {{- $_ := set $secrets "ZEEBE_BROKER_DATA_BACKUP_S3_ACCESSKEY" (dict "name" . "key" "accessKey") -}}
+  {{- $_ := set $secrets "ZEEBE_BROKER_DATA_BACKUP_S3_SECRETKEY" (dict "name" . "key" "secretKey") -}}
+{{- end -}}
+{{- with $backup.azure.existingSecret -}}
+  {{- $_ := set $secrets "ZEEBE_BROKER_DATA_BACKUP_AZURE_CONNECTIONSTRING" (dict "name" . "key" $backup.azure.existingSecretKey) -}}
+{{- end -}}
+{{- with $backup.encryption.existingSecret -}}
+  {{- $_ := set $secrets "ZEEBE_BROKER_DATA_BACKUP_ENCRYPTION_KEY" (dict "name" . "key" $backup.encryption.existingSecretKey) -}}
+{{- end -}}
+{{- $_ := set $s "secrets" $secrets -}}
+
+{{- $authentication := $b.security.authentication }}{{ $oidc := $authentication.oidc -}}
+{{- $keys := dict
+  "authentication.method" $authentication.method
+  "authentication.unprotectedApi" $authentication.unprotectedApi
+  "authorizations.enabled" $b.security.authorizations.enabled
+  "multiTenancy.checksEnabled" $b.multitenancy.checks.enabled
+  "multiTenancy.apiEnabled" $b.multitenancy.api.enabled -}}
+{{- $initialization := dict -}}
+{{- range $key, $value := $b.security.initialization }}{{ if $value }}{{ $_ := set $initialization $key $value }}{{ end }}{{ end -}}
+{{- $_ := set $keys "initialization" $initialization -}}
+{{- if eq $authentication.method "oidc" -}}
+  {{- $audiences := prepend $oidc.backwardsCompatibleAudiences $oidc.audience | compact -}}
+  {{- $redirect := and $oidc.redirectUrl (printf "%s/sso-callback" (trimSuffix "/" $oidc.redirectUrl)) -}}
+  {{- range $key, $value := dict "issuerUri" $oidc.issuer "audiences" $audiences "jwkSetUri" $oidc.jwksUrl "authorizationUri" $oidc.authUrl "tokenUri" $oidc.tokenUrl "usernameClaim" $oidc.usernameClaim "clientIdClaim" $oidc.clientIdClaim "preferUsernameClaim" $oidc.preferUsernameClaim "groupsClaim" $oidc.groupsClaim "clientId" $oidc.clientId "scope" (join " " $oidc.scope) "redirectUri" $redirect -}}
+    {{- $_ := set $keys (printf "authentication.oidc.%s" $key) (include "skep.expand" (list $ $value) | fromJson).value -}}
+  {{- end -}}
+{{- else -}}
+  {{- range $name, $one := $s.given -}}
+    {{- if contains ".authentication.oidc." $name }}{{ $_ := set $s "unused" (append $s.unused (printf "%s: the method is not oidc" $one.path)) }}{{ end -}}
+  {{- end -}}
+{{- end -}}
+{{- $security := dict -}}
+{{- range $key, $value := $keys }}{{ if or $value (kindIs "bool" $value) }}{{ $_ := set $security $key $value }}{{ end }}{{ end -}}
+{{- $_ := set $s "security" $security -}}
+{{- if $security -}}
+  {{- range $s.roles }}{{ $_ := set .files "chart-security.yaml" (dict "camunda" (dict "security" $security) | toYaml) -}}
+    {{- $_ := set . "imports" (append .imports "file:/usr/local/skep/config/chart-security.yaml") -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}

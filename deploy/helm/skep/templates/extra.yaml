@@ -1,0 +1,5 @@
+{{- include "skep.load" . -}}
+{{- range .skep.global.extraManifests }}
+---
+{{ tpl (ternary . (toYaml .) (kindIs "string" .)) $ }}
+{{- end }}

@@ -1,0 +1,278 @@
+"""What the chart makes of values, and which it refuses."""
+
+import json
+import shutil
+import unittest
+
+import yaml
+from kubernetes import HELM, Namespace, server
+from machine import CHART, ROOT, TOOLS, Json, attempt, new_directory, run, until
+
+# In the style of a user of Camunda's chart for 8.3.
+OF_8_3 = """
+global:
+  identity: {auth: {enabled: false}}
+  elasticsearch: {disableExporter: true}
+  image: {registry: registry.example, tag: 1.2.3, pullSecrets: [{name: registry}]}
+zeebe:
+  clusterSize: "1"
+  partitionCount: "2"
+  replicationFactor: "1"
+  cpuThreadCount: "2"
+  pvcSize: 10Gi
+  pvcStorageClassName: fast
+  resources: {requests: {cpu: 100m}, limits: {memory: null}}
+  containerSecurityContext: {runAsUser: 1001}
+  service: {annotations: {of: brokers}}
+  env:
+    - {name: ZEEBE_BROKER_DATA_KEYSABOVE, value: "9007199254740993"}
+    - {name: ZEEBE_BROKER_FLOWCONTROL_WRITE_LIMIT, value: 10000000}
+    - {name: ZEEBE_BROKER_CLUSTER_ZONE, value: "{{ .Release.Name }}-$(K8S_NAMESPACE)"}
+  affinity:
+    podAntiAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution:
+        - topologyKey: kubernetes.io/hostname
+          labelSelector: {matchLabels: {app.kubernetes.io/component: zeebe-broker}}
+zeebe-gateway:
+  replicas: 1
+  logLevel: warn
+  podDisruptionBudget: {enabled: true, minAvailable: 1}
+  service: {type: NodePort, gatewayPort: 443}
+  ingress: {enabled: true, host: zeebe.example, tls: {enabled: true, secretName: certificate}}
+operate: {enabled: false, resources: {}}
+elasticsearch: {enabled: false}
+"""
+OF_8_9 = """
+global:
+  security: {authentication: {method: oidc}}
+  commonLabels: {team: orders}
+orchestration:
+  persistenceType: memory
+  serviceAccount: {annotations: {eks.amazonaws.com/role-arn: role}}
+  service: {httpPort: 80}
+  ingress: {rest: {enabled: true, host: orders.example}}
+  sidecars:
+    - name: proxy
+      image: proxy
+      securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+  security:
+    authentication:
+      oidc:
+        issuer: https://login.example
+        audience: orders
+        clientId: console
+        redirectUrl: https://orders.example
+        secret: {existingSecret: oidc, existingSecretKey: secret}
+connectors: {enabled: false}
+"""
+STORE = "backup: {store: FILESYSTEM, filesystem: {existingClaim: backups}, continuous: true}\n"
+# Values, and parts of the one message that refuses them.
+REFUSED = {
+    """
+    global: {identity: {auth: {enabled: true}}, elasticsearch: {enabled: true}, multiregion: {regions: 2}}
+    operate: {enabled: true}
+    orchestration: {clusterSize: "3"}
+    zeebe:
+      image: {repository: camunda/zeebe}
+      clusterSize: "1"
+      pvcSise: 1Gi
+      configuration: "camunda: {cluster: {partition-count: 8}}"
+      env:
+        - {name: ZEEBE_BROKER_DATA_KEYSABOVE, value: 9007199254740993}
+        - {name: ZEEBE_BROKER_CLUSTER_NODE_ID, value: "0"}
+        - {name: ZEEBE_RESTORE, value: "true"}
+        - {name: CAMUNDA_SECURITY_AUTHENTICATION_METHOD, value: basic}
+      extraInitContainers: [{name: fetch-jar, volumeMounts: [{name: exporters, mountPath: /exporters}]}]
+      extraVolumes: [{name: own}]
+      extraVolumeMounts: [{name: own, mountPath: /usr/local/zeebe/config/application.yaml}]
+    backup: {schedule: PT1H, s3: {bucketName: backups}}
+    """: [
+        "global.identity.auth: set enabled to false",
+        "global.elasticsearch: set enabled to false",
+        "global.multiregion.regions: remove it, and run a standby",
+        "operate: set enabled to false",
+        "zeebe.image.repository: remove it",
+        "orchestration.clusterSize and zeebe.clusterSize are two names",
+        "cannot exceed clusterSize",
+        "zeebe.pvcSise: remove it, or correct its name",
+        "camunda.cluster.partition-count in application.yaml of zeebe",
+        "KEYSABOVE: put the number in quotes",
+        "ZEEBE_BROKER_CLUSTER_NODE_ID in zeebe.env",
+        "set restore.backupId",
+        "only the brokers would authenticate",
+        "remove fetch-jar",
+        "Skep does not read /usr/local/zeebe/config",
+        "backup.s3 has no effect",
+        "backup.schedule needs a backup store",
+    ],
+    """
+    global: {identity: {auth: {enabled: false}}, image: {tag: 8.5.3}}
+    orchestration: {service: {type: LoadBalancer}, podLabels: {app: other}}
+    backup: {store: AZURE}
+    standby: {enabled: true}
+    restore: {backupId: 7, to: now}
+    """: [
+        "exposed without authentication",
+        "names Camunda's image",
+        "podLabels: remove app",
+        "set backup.azure.basePath",
+        "needs backup.continuous",
+        "either backupId or to",
+        "second primary",
+    ],
+    STORE + "drill: true\nrestore: {to: now}\norchestration: {security: {authentication: {method: basic}}}": [
+        "another newest state",
+        "no default user",
+    ],
+    "{backup: {stor: S3}, restore: {to: 10 minutes ago}, zeebe: {clusterSize: three}, drill: 'no'}": [
+        "stor",
+        "/restore/to",
+        "/zeebe/clusterSize",
+        "/drill",
+    ],
+}
+
+
+def rendered(values: str, *options: str) -> dict[str, Json]:
+    output = run([HELM, "template", "orders", CHART, "--values=-", *options], text=values)
+    return {f"{one['kind']}/{one['metadata']['name']}": one for one in yaml.safe_load_all(output) if one}
+
+
+def container(owner: Json) -> Json:
+    return owner["spec"]["template"]["spec"]["containers"][0]
+
+
+def variables(owner: Json) -> dict[str, str | None]:
+    return {variable["name"]: variable.get("value") for variable in container(owner)["env"]}
+
+
+class Values(unittest.TestCase):
+    def test_values_for_8_3_take_effect(self) -> None:
+        namespace = Namespace("old")
+        notes = namespace.deploy(OF_8_3)
+        self.assertIn("zeebe.cpuThreadCount: Skep has no Java", notes)
+        self.assertIn("Clients need no credentials", notes)
+        self.assertEqual(namespace.admitted(), ["orders-zeebe", "orders-zeebe-gateway"])
+        self.assertEqual(namespace.data("configmaps", "orders-zeebe")["ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT"], "2")
+        brokers = namespace.get("statefulsets", "orders-zeebe")
+        gateways = namespace.get("deployments", "orders-zeebe-gateway")
+        self.assertEqual([container(one)["image"] for one in (brokers, gateways)], ["registry.example/skep:1.2.3"] * 2)
+        self.assertEqual(container(brokers)["resources"], {"requests": {"cpu": "100m", "memory": "512Mi"}})
+        self.assertEqual(brokers["spec"]["volumeClaimTemplates"][0]["spec"]["storageClassName"], "fast")
+        self.assertEqual(
+            brokers["spec"]["template"]["metadata"]["labels"]["app.kubernetes.io/component"], "zeebe-broker"
+        )
+        expected = {
+            "ZEEBE_BROKER_DATA_KEYSABOVE": "9007199254740993",
+            "ZEEBE_BROKER_FLOWCONTROL_WRITE_LIMIT": "10000000",
+            "ZEEBE_BROKER_CLUSTER_ZONE": "orders-$(K8S_NAMESPACE)",
+            "K8S_NAMESPACE": None,
+        }
+        self.assertLessEqual(expected.items(), variables(brokers).items())
+        self.assertEqual(variables(gateways)["ZEEBE_LOG_LEVEL"], "warn")
+        self.assertEqual(namespace.get("poddisruptionbudgets", "orders-zeebe-gateway")["spec"]["minAvailable"], 1)
+        self.assertEqual(namespace.get("services", "orders-zeebe")["metadata"]["annotations"]["of"], "brokers")
+        service = namespace.get("services", "orders-zeebe-gateway")["spec"]
+        self.assertEqual((service["type"], service["ports"][0]["port"]), ("NodePort", 443))
+        ingress = namespace.get("ingresses", "orders-zeebe-gateway-grpc")["spec"]
+        self.assertEqual(ingress["tls"], [{"hosts": ["zeebe.example"], "secretName": "certificate"}])
+
+        refusal = namespace.refusal(OF_8_3, "zeebe.pvcSize=20Gi", "drill=true")
+        self.assertIn("--cascade=orphan", refusal)
+        self.assertIn("drill cannot change", refusal)
+        self.assertIn("would be replaced by empty ones", namespace.refusal(OF_8_3, "fullnameOverride=other"))
+        namespace.delete("statefulsets", "orders-zeebe")
+        namespace.deploy(OF_8_3, "zeebe.pvcSize=20Gi")
+        self.assertEqual([name for name in namespace.all("secrets") if "helm" not in name], ["skep-management"])
+
+    def test_values_for_8_9_take_effect_in_the_packaged_chart(self) -> None:
+        namespace, packages = Namespace("new"), new_directory()
+        run([HELM, "package", CHART, "--version=9.9.9", "--app-version=9.9.9", "--destination", packages])
+        for kind in ("ServiceMonitor", "PrometheusRule"):
+            define(kind)
+        monitoring = [
+            f"{part}.enabled=true" for part in ("prometheusServiceMonitor", "prometheusRule", "grafanaDashboard")
+        ]
+        namespace.deploy(OF_8_9, *monitoring, chart=packages / "skep-9.9.9.tgz")
+        self.assertEqual(namespace.admitted(), ["orders-zeebe"])
+        self.assertEqual(container(namespace.get("statefulsets", "orders-zeebe"))["image"], "skep:9.9.9")
+        service = namespace.get("services", "orders-zeebe-gateway")["spec"]
+        self.assertEqual((service["selector"], service["ports"][1]["port"]), ({"app": "orders-zeebe"}, 80))
+        security = namespace.data("configmaps", "orders-zeebe-files")["chart-security.yaml"]
+        self.assertIn("oidc.redirectUri: https://orders.example/sso-callback", security)
+        dashboard = namespace.data("configmaps", "orders-zeebe-dashboard")["skep.json"]
+        self.assertEqual(dashboard, (ROOT / "deploy/grafana/skep.json").read_text())
+        self.check_alerts(namespace)
+
+    def check_alerts(self, namespace: Namespace) -> None:
+        """Another release's backup must not hide that this one has none."""
+        monitor = namespace.get("servicemonitors", "orders-zeebe")["spec"]
+        selected = namespace.get("services", "orders-zeebe")["metadata"]["labels"]
+        self.assertLessEqual(monitor["selector"]["matchLabels"].items(), selected.items())
+        labels = ",".join(
+            f'{one["targetLabel"]}="{one["replacement"]}"' for one in monitor["endpoints"][0]["relabelings"]
+        )
+        series = [f"up{{{labels}}}", 'skep_backup_last_completed_timestamp_seconds{skep_cluster="other"}']
+        firing = 'count(ALERTS{alertstate="firing",skep_cluster="new/orders-zeebe"})'
+        check = {"expr": firing, "eval_time": "150m", "exp_samples": [{"labels": "{}", "value": 2}]}
+        test = {"interval": "5m", "input_series": [{"series": one, "values": "0x30"} for one in series]}
+        directory = new_directory()
+        (directory / "rules.yaml").write_text(json.dumps(namespace.get("prometheusrules", "orders-zeebe")["spec"]))
+        tests = {
+            "rule_files": ["rules.yaml"],
+            "evaluation_interval": "5m",
+            "tests": [test | {"promql_expr_test": [check]}],
+        }
+        (directory / "test.yaml").write_text(json.dumps(tests))
+        run([shutil.which("promtool") or TOOLS / "bin/promtool", "test", "rules", directory / "test.yaml"])
+
+    def test_all_problems_are_named_at_once(self) -> None:
+        for values, parts in REFUSED.items():
+            result = attempt([HELM, "template", "orders", CHART, "--values=-"], text=values)
+            for part in parts:
+                with self.subTest(part):
+                    self.assertIn(part, result.stderr)
+
+    def test_zeebe_is_never_replaced_by_accident(self) -> None:
+        namespace, chart = Namespace("zeebe"), new_directory()
+        labels = {"app": "camunda-platform", "app.kubernetes.io/component": "zeebe-broker"}
+        template = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "zeebe", "image": "zeebe"}]}}
+        brokers = {"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "orders-zeebe"}}
+        brokers |= {"spec": {"selector": {"matchLabels": labels}, "template": template}}
+        (chart / "templates").mkdir()
+        (chart / "templates/brokers.yaml").write_text(yaml.safe_dump(brokers))
+        (chart / "Chart.yaml").write_text("{apiVersion: v2, name: camunda-platform, version: 10.0.0}")
+        namespace.deploy({}, chart=chart)
+        namespace.claim("data-orders-zeebe-0")
+        self.assertIn("Skep cannot run on Zeebe's volumes", namespace.refusal({}))
+        namespace.helm("uninstall", "orders")
+        self.assertIn("repeats its keys", namespace.refusal({}))
+        namespace.deploy(STORE, "restore.backupId=1")
+        claims = ["data-orders-zeebe-0", *(f"skep-orders-zeebe-{node}" for node in range(3))]
+        self.assertEqual(list(namespace.all("persistentvolumeclaims")), claims)
+        self.assertNotIn("data-orders-zeebe", json.dumps(namespace.all("jobs")))
+
+    def test_openshift_gets_no_fixed_ids(self) -> None:
+        values = STORE + "restore: {to: now}\nzeebe: {containerSecurityContext: {runAsUser: 1001}}"
+        objects = rendered(values, "--api-versions=security.openshift.io/v1")
+        self.assertIn("Job/orders-zeebe-restore-0", objects)
+        self.assertIn("Deployment/orders-zeebe-gateway", objects)
+        self.assertNotRegex(json.dumps(objects), "runAsUser|runAsGroup|fsGroup")
+
+    def test_a_drill_takes_no_traffic_and_raises_no_alerts(self) -> None:
+        values = OF_8_3 + STORE + "standby: {enabled: true, service: {loadBalancerSourceRanges: [192.0.2.0/24]}}"
+        options = ["--set=prometheusServiceMonitor.enabled=true,prometheusRule.enabled=true"]
+        omitted = rendered(values, *options).keys() - rendered(values, *options, "--set=drill=true").keys()
+        expected = ["Ingress/orders-zeebe-gateway-grpc", "NetworkPolicy/orders-zeebe-site"]
+        self.assertEqual(sorted(omitted), [*expected, "PrometheusRule/orders-zeebe", "Service/orders-zeebe-site"])
+
+
+def define(kind: str) -> None:
+    """Defines a resource of the Prometheus Operator, without its schema."""
+    group, plural = "monitoring.coreos.com", f"{kind.lower()}s"
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    version = {"name": "v1", "served": True, "storage": True, "schema": schema}
+    spec = {"group": group, "scope": "Namespaced", "names": {"kind": kind, "plural": plural}, "versions": [version]}
+    definition = {"metadata": {"name": f"{plural}.{group}"}, "spec": spec}
+    server().call("POST", "apis/apiextensions.k8s.io/v1/customresourcedefinitions", definition)
+    until(f"{plural} are served", lambda: plural in server().ask("GET", f"apis/{group}/v1")[1])
