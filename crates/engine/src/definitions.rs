@@ -172,38 +172,45 @@ fn compile(state: &dyn Read, stored: &values::Process) -> Result<(Definition, us
     let deployment = Key(stored.deployment_key);
     let resource = processes::resource(state, deployment, &stored.resource_name)?
         .ok_or_else(|| corrupt("its resource is missing".to_owned()))?;
-    let all = skep_bpmn::parse(&stored.resource_name, &resource)
-        .map_err(|rejection| corrupt(rejection.to_string()))?;
-    let mut call_activities: Vec<_> = all
-        .iter()
-        .flat_map(|process| &process.elements)
-        .filter(|element| matches!(element.kind, model::ElementKind::CallActivity(_)))
-        .map(|element| Arc::clone(&element.id))
-        .collect();
-    call_activities.sort_unstable();
-    let mut process = all
-        .into_iter()
-        .find(|process| *process.id == *stored.bpmn_process_id)
-        .ok_or_else(|| corrupt("its resource does not hold it".to_owned()))?;
-    if !stored.is_whole {
-        // Its instances go on as they were deployed, and brokers of that release can follow.
-        process.leave_out_additions();
-    }
-    let key = Key(stored.process_definition_key);
-    Ok((
-        Definition {
-            key,
+    let definition = Definition::compile(stored, &resource).map_err(corrupt)?;
+    Ok((definition, resource.len()))
+}
+
+impl Definition {
+    /// Compiles a definition from its resource.
+    pub fn compile(
+        stored: &values::Process,
+        resource: &[u8],
+    ) -> std::result::Result<Definition, String> {
+        let all = skep_bpmn::parse(&stored.resource_name, resource)
+            .map_err(|rejection| rejection.to_string())?;
+        let mut call_activities: Vec<_> = all
+            .iter()
+            .flat_map(|process| &process.elements)
+            .filter(|element| matches!(element.kind, model::ElementKind::CallActivity(_)))
+            .map(|element| Arc::clone(&element.id))
+            .collect();
+        call_activities.sort_unstable();
+        let mut process = all
+            .into_iter()
+            .find(|process| *process.id == *stored.bpmn_process_id)
+            .ok_or("its resource does not hold it")?;
+        if !stored.is_whole {
+            // Its instances go on as they were deployed, and brokers of that release can follow.
+            process.leave_out_additions();
+        }
+        Ok(Definition {
+            key: Key(stored.process_definition_key),
             tenant: Tenant::from_stored(&stored.tenant),
             version: stored.version,
-            deployment,
+            deployment: Key(stored.deployment_key),
             has_compensation: has_compensation(&process),
             condition_variables: condition_variables(&process),
             is_deleting: stored.is_deleting,
             call_activities,
             process,
-        },
-        resource.len(),
-    ))
+        })
+    }
 }
 
 /// Compiles a deployed decision requirements graph again.

@@ -266,7 +266,7 @@ impl ElementInstance {
         }
     }
 
-    fn from_stored(
+    pub fn from_stored(
         key: Key,
         process: Arc<Definition>,
         stored: &StoredElementInstance,

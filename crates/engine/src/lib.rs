@@ -27,6 +27,7 @@ mod due;
 mod elements;
 mod engine;
 mod hierarchy;
+pub mod import;
 mod instances;
 mod inventory;
 mod json;

@@ -14,6 +14,7 @@ use crate::cluster::ClusterArguments;
 use crate::evaluate::{EvaluateArguments, FeelArguments};
 use crate::exporters::ExportersArguments;
 use crate::identity::IdentityCommand;
+use crate::import::ImportCommand;
 use crate::init::InitArguments;
 use crate::instances::{
     BackoffCommand, ChangeArguments, DeleteCommand, IncidentsArguments, InstanceArguments,
@@ -70,6 +71,9 @@ pub enum Command {
     Restore(RestoreArguments),
     /// Take, list, show, verify, delete and wait for backups.
     Backup(BackupArguments),
+    /// Turn the state of another engine into a backup.
+    #[command(subcommand)]
+    Import(ImportCommand),
     /// Show which brokers vote, scale the cluster, replace a broker, or recover a lost quorum.
     Cluster(ClusterArguments),
     /// Show a standby cluster's lag, promote it, or switch over to it.

@@ -31,6 +31,7 @@ mod failure;
 mod gateway;
 mod http;
 mod identity;
+mod import;
 mod init;
 mod instances;
 mod interrupt;
@@ -80,6 +81,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
             Command::Gateway(arguments) => gateway::run(arguments).await,
             Command::Restore(arguments) => restore::run(arguments).await,
             Command::Backup(arguments) => backup::run(arguments).await,
+            Command::Import(command) => import::run(command).await,
             Command::Exporters(arguments) => exporters::run(arguments).await,
             Command::Cluster(arguments) => cluster::run(arguments).await,
             Command::Standby(arguments) => standby::run(arguments).await,

@@ -50,6 +50,7 @@ const LEVELS: &[&[&str]] = &[
         "kafka",
         "webhook",
         "traces",
+        "zeebe-import",
     ],
     &["gateway", "management", "raft", "standby"],
     &["backup-service"],

@@ -14,6 +14,7 @@ use std::borrow::Cow;
 
 use skep_protocol::{Command, DeploymentIntent, RecordValue, Rejection, values};
 
+pub(crate) use self::identity::checksum;
 use crate::behaviours::{deployments, distribution};
 use crate::processing::{Processing, Result};
 

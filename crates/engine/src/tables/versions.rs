@@ -160,6 +160,23 @@ impl Versions {
         Ok(())
     }
 
+    /// Counts the numbers up to `highest` as assigned.
+    pub fn reserve(
+        self,
+        txn: &mut dyn Txn,
+        tenant: &Tenant,
+        id: &str,
+        highest: i32,
+    ) -> Result<(), StateError> {
+        let key = self.latest_key(tenant, id);
+        let mut latest: Latest = read(txn, &key)?.unwrap_or_default();
+        if highest > latest.version.max(latest.given) {
+            latest.given = highest;
+            put(txn, &key, &latest);
+        }
+        Ok(())
+    }
+
     /// Removes a version. If it was the latest, the previous one becomes the latest. Returns
     /// whether it was.
     pub fn remove(

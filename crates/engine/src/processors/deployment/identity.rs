@@ -39,6 +39,11 @@ struct Same {
     deployment: i64,
 }
 
+/// The checksum of a resource's content.
+pub(crate) fn checksum(content: &[u8]) -> Vec<u8> {
+    blake3::hash(content).as_bytes()[..CHECKSUM_BYTES].to_vec()
+}
+
 /// Adds the created definitions to the deployment.
 pub(super) fn identify(
     p: &mut Processing,
@@ -46,10 +51,7 @@ pub(super) fn identify(
     deployment: &values::Deployment,
     parsed: &Parsed,
 ) -> Result<values::Deployment> {
-    let checksums = deployment.resources.iter().map(|resource| {
-        let hash = blake3::hash(&resource.resource);
-        hash.as_bytes()[..CHECKSUM_BYTES].to_vec()
-    });
+    let checksums = deployment.resources.iter().map(|it| checksum(&it.resource));
     let checksums: Vec<Vec<u8>> = checksums.collect();
     let mut resources = Vec::new();
     for ((resource, checksum), content) in deployment.resources.iter().zip(&checksums).zip(parsed) {
