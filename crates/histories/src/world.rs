@@ -62,6 +62,8 @@ pub struct World {
     pub last_backup_id: u64,
     /// What an undo brings back.
     pub undo: Option<Orders>,
+    /// The ids of the changes of the layout that the operator has seen end.
+    pub ended_changes: Vec<u64>,
     /// What an init container would restore again.
     pub restored_from: Option<Selection>,
     /// The number of brokers and partitions in the volume snapshots.
@@ -107,6 +109,7 @@ impl World {
             promises: Vec::new(),
             last_backup_id: 0,
             undo: None,
+            ended_changes: Vec::new(),
             restored_from: None,
             snapshot: None,
             exposed: Orders::new(),

@@ -296,10 +296,12 @@ impl World {
         };
         let mut has_tried = false;
         self.attend(|world| {
-            if std::mem::replace(&mut has_tried, true)
-                && id_of(&state(&world.primary)?) > id_of(&before)
-            {
-                return Ok(Value::Null);
+            if std::mem::replace(&mut has_tried, true) {
+                // Right after a restore, `before` may lack the changes that have ended.
+                let id = id_of(&state(&world.primary)?);
+                if id > id_of(&before) && id.is_some_and(|id| !world.ended_changes.contains(&id)) {
+                    return Ok(Value::Null);
+                }
             }
             let running = Vec::from_iter(world.primary.running());
             let admin = world
@@ -333,6 +335,8 @@ impl World {
             if pending.is_null()
                 && state["lastChange"]["id"].as_u64() >= plan["changeId"].as_u64().or(Some(0))
             {
+                self.ended_changes
+                    .extend(state["lastChange"]["id"].as_u64());
                 let is_complete = state["lastChange"]["status"] == "COMPLETED";
                 ensure!(
                     is_complete || disturbance == Disturbance::Cancel,
