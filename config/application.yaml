@@ -106,6 +106,8 @@ zeebe:
     data:
       # Where the broker keeps its log and state.
       directory: data
+      # A key of a former cluster. Every partition generates only keys with a higher counter, which is the key modulo 2^51. Set it on all brokers.
+      keysAbove:
       # Size of one log file. Log files are allocated in advance.
       logSegmentSize: 16MB
       disk:

@@ -251,6 +251,7 @@ fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
             variables_in_job_completed: shared.config.variables_in_job_completed,
             expression_steps_max: shared.config.expression_steps_max,
             sampler: shared.config.sampler(),
+            keys_above: shared.config.data.keys_above,
         },
         has_unique_business_ids: shared.config.has_unique_business_ids,
     }
@@ -499,7 +500,7 @@ async fn open_raft(
 fn floor_after_loss(shared: &Shared, id: PartitionId) -> u64 {
     use skep_engine::limits::KEYS_SKIPPED_AFTER_LOSS as SKIPPED;
     match shared.data.begins_empty(id.0).exists() {
-        true => SKIPPED + process_nonce() % SKIPPED,
+        true => shared.config.data.keys_above + SKIPPED + process_nonce() % SKIPPED,
         false => 0,
     }
 }

@@ -4,15 +4,17 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use skep_protocol::Key;
 use skep_protocol::trace::Sampler;
 use skep_system::memory::Budget;
 
 use crate::http::{self, ManagementConfig, RestConfig, address};
+use crate::limits::FORMER_KEY_COUNTER_MAX;
 use crate::tls::{TlsConfig, TlsKeys};
 use crate::{
     AuthenticationConfig, BackupConfig, ChecksConfig, ClusterConfig, ConfigError, ExporterConfig,
     ExportingConfig, FlowControlConfig, GlobalListenerConfig, IndexConfig, SecretStoreConfig,
-    SecurityConfig, Source, StandbyConfig,
+    SecurityConfig, Source, StandbyConfig, units,
 };
 
 /// All settings of a broker. A restore uses the same.
@@ -81,6 +83,8 @@ pub struct DataConfig {
     pub log_segment_bytes: u64,
     /// Free disk space below which commands are refused.
     pub free_space_bytes: u64,
+    /// The counter of a former cluster's key, above which all partitions count; 0 without one.
+    pub keys_above: u64,
 }
 
 /// Settings of a gateway for its clients.
@@ -168,6 +172,7 @@ impl BrokerConfig {
                 directory,
                 log_segment_bytes: segment_bytes(source)?,
                 free_space_bytes: source.bytes("zeebe.broker.data.disk.freeSpace.processing")?,
+                keys_above: keys_above(source)?,
             },
             time_zone: time_zone(source)?,
             controls_clock: source.boolean("zeebe.clock.controlled")?,
@@ -250,6 +255,25 @@ impl BrokerConfig {
         }
         self
     }
+}
+
+fn keys_above(source: &Source) -> Result<u64, ConfigError> {
+    let key = "zeebe.broker.data.keysAbove";
+    let Some(text) = source.optional_text(key)? else {
+        return Ok(0);
+    };
+    let Some(former) = units::integer(&text).map(Key) else {
+        let expected = "a key of the former cluster: a whole number that is not negative, such as 2251799813685249";
+        return Err(source.wrong(key, &text, expected));
+    };
+    let counter = former.counter();
+    if counter > FORMER_KEY_COUNTER_MAX {
+        let expected = format!(
+            "a key whose counter (the key modulo 2^51) is at most {FORMER_KEY_COUNTER_MAX}, so that enough keys are left. Its counter is {counter}: take a key that the former cluster has generated, and add only a margin"
+        );
+        return Err(source.wrong(key, &text, &expected));
+    }
+    Ok(counter)
 }
 
 fn time_zone(source: &Source) -> Result<Option<String>, ConfigError> {

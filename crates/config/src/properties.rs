@@ -327,6 +327,11 @@ const BEFORE_BACKUPS: &[Property] = &[
         "Where the broker keeps its log and state.",
     ),
     key(
+        "zeebe.broker.data.keysAbove",
+        "",
+        "A key of a former cluster. Every partition generates only keys with a higher counter, which is the key modulo 2^51. Set it on all brokers.",
+    ),
+    key(
         "zeebe.broker.data.logSegmentSize",
         "16MB",
         "Size of one log file. Log files are allocated in advance.",

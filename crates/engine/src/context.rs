@@ -38,6 +38,9 @@ pub struct Rules {
     pub expression_steps_max: u64,
     /// Chooses the process instances to trace; `None` if tracing is off.
     pub sampler: Option<Sampler>,
+    /// New keys have a counter above this one of a former cluster. Unlike [`Context::key_floor`],
+    /// it does not mean that this cluster had data, so it leaves the initial setup open.
+    pub keys_above: u64,
 }
 
 impl Default for Rules {
@@ -47,6 +50,7 @@ impl Default for Rules {
             variables_in_job_completed: false,
             expression_steps_max: skep_feel::limits::FUEL_DEFAULT,
             sampler: None,
+            keys_above: 0,
         }
     }
 }

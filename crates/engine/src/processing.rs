@@ -230,12 +230,18 @@ impl<'a> Processing<'a> {
         }
     }
 
+    /// The counter above which this evaluation assigns its first key.
+    pub fn key_counter(&self) -> Result<u64> {
+        let floor = self.context.key_floor.max(self.config.rules.keys_above);
+        Ok(keys::given(self.txn)?.max(floor))
+    }
+
     /// Assigns a new key.
     pub fn next_key(&mut self) -> Result<Key> {
         let given = match self.keys_given {
             Some(given) => given,
             None => {
-                self.keys_given_before = keys::given(self.txn)?.max(self.context.key_floor);
+                self.keys_given_before = self.key_counter()?;
                 self.keys_given_before
             }
         } + 1;

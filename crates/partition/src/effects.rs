@@ -126,6 +126,6 @@ pub struct EpochStart {
     pub time: Option<i64>,
     /// The clock before the epoch.
     pub previous_time: i64,
-    /// The counter of the last assigned key.
+    /// The counter of the last assigned key, or that of a former cluster if it is higher.
     pub key_counter: u64,
 }

@@ -264,7 +264,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             position: self.applied.position(),
             time: (!self.config.controls_clock).then_some(self.applied.time),
             previous_time,
-            key_counter: keys::given(&self.overlay)?,
+            key_counter: keys::given(&self.overlay)?.max(self.config.rules.keys_above),
         });
         self.leadership = Leadership::Leading(Leading {
             term,

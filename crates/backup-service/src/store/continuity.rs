@@ -170,6 +170,11 @@ impl Continuity {
     /// counter from which it continues.
     pub fn begin_epoch(&self, partition: PartitionId, start: &EpochStart) -> u64 {
         const HOUR_MS: u64 = 3_600_000;
+        if start.position.0 == 0 {
+            // After a former cluster, even an empty partition counts from above the floor.
+            self.key_counter
+                .fetch_max(start.key_counter, Ordering::Relaxed);
+        }
         self.compare_epoch(partition, start);
         if start.position.0 == 0 || Bug::KeysReused.is_planted() {
             return start.key_counter;

@@ -99,7 +99,7 @@ pub(crate) fn reconcile(
     channels::set_loss(p.txn, &loss);
     // The other partition may still have definitions and subscriptions with keys of the lost work.
     let skipped = KEYS_SKIPPED_AFTER_LOSS + p.context.seed % KEYS_SKIPPED_AFTER_LOSS;
-    let given = keys::given(p.txn)?.max(p.context.key_floor);
+    let given = p.key_counter()?;
     keys::set_given(p.txn, given + skipped);
     growth::resume(p, source)
 }

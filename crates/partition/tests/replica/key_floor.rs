@@ -67,3 +67,19 @@ fn keys_grow_across_leaders_with_different_floors() {
         last = key;
     }
 }
+
+#[test]
+fn keys_above_never_lowers_the_counter() {
+    let mut place = Place::with_keys_above(1_000, &[]);
+    place.lead();
+    place.deploy_task();
+    let mut last = place.create();
+    assert!((1_001..1_100).contains(&last.counter()), "{last}");
+    for counter in [0, 1 << 40, 1_000, 1 << 50, 0] {
+        place = Place::with_keys_above(counter, &place.log);
+        place.lead();
+        let key = place.create();
+        assert!(key > last && key.counter() > counter, "{key}");
+        last = key;
+    }
+}

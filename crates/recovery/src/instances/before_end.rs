@@ -140,6 +140,7 @@ impl Replay {
                     variables_in_job_completed: config.variables_in_job_completed,
                     expression_steps_max: config.expression_steps_max,
                     sampler: None,
+                    keys_above: config.data.keys_above,
                 },
                 has_unique_business_ids: config.has_unique_business_ids,
             },

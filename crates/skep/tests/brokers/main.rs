@@ -43,6 +43,7 @@ mod history;
 mod identity_recovery;
 mod in_place;
 mod keeper;
+mod keys_above;
 mod large_entries;
 mod loggers;
 mod lost_backups;

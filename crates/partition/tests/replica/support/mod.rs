@@ -127,32 +127,51 @@ impl Place {
 
     /// Creates the same for partition 1 of several.
     pub fn among(partition_count: u32, log: &[Bytes]) -> Place {
-        Place::open(1, partition_count, false, None, 0, log)
+        Place::open(1, partition_count, false, None, (0, 0), log)
     }
 
     /// Creates the same with a clock that clients may set.
     pub fn with_clock(log: &[Bytes]) -> Place {
-        Place::open(1, 1, true, None, 0, log)
+        Place::open(1, 1, true, None, (0, 0), log)
     }
 
     /// Creates the same for partition 1 of three, with a cut each second.
     pub fn with_cuts(controls_clock: bool, log: &[Bytes]) -> Place {
-        Place::open(1, 3, controls_clock, Some(Duration::from_secs(1)), 0, log)
+        Place::open(
+            1,
+            3,
+            controls_clock,
+            Some(Duration::from_secs(1)),
+            (0, 0),
+            log,
+        )
     }
 
     /// Creates the same with a key floor.
     pub fn with_key_floor(key_floor: u64, log: &[Bytes]) -> Place {
-        Place::open(1, 1, false, None, key_floor, log)
+        Place::open(1, 1, false, None, (key_floor, 0), log)
+    }
+
+    /// Creates the same with the key counter of a former cluster.
+    pub fn with_keys_above(counter: u64, log: &[Bytes]) -> Place {
+        Place::open(1, 1, false, None, (0, counter), log)
     }
 
     /// Creates the same for one of two partitions.
     pub fn of_pair(partition: u32, log: &[Bytes]) -> Place {
-        Place::open(partition, 2, false, None, 0, log)
+        Place::open(partition, 2, false, None, (0, 0), log)
     }
 
     /// Creates the same, with cuts, for a cluster in which only partition 1 is active.
     pub fn growing(partition: u32, log: &[Bytes]) -> Place {
-        Place::open(partition, 1, false, Some(Duration::from_secs(1)), 0, log)
+        Place::open(
+            partition,
+            1,
+            false,
+            Some(Duration::from_secs(1)),
+            (0, 0),
+            log,
+        )
     }
 
     fn open(
@@ -160,7 +179,7 @@ impl Place {
         partition_count: u32,
         controls_clock: bool,
         cuts: Option<Duration>,
-        key_floor: u64,
+        (key_floor, keys_above): (u64, u64),
         log: &[Bytes],
     ) -> Place {
         let config = ReplicaConfig {
@@ -172,7 +191,10 @@ impl Place {
             seed: 1,
             time_zone: TimeZone::UTC,
             controls_clock,
-            rules: Rules::default(),
+            rules: Rules {
+                keys_above,
+                ..Rules::default()
+            },
             has_unique_business_ids: false,
             cuts,
             key_floor,
