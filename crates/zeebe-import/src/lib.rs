@@ -21,6 +21,8 @@ mod limits;
 mod output;
 mod report;
 mod source;
+#[cfg(feature = "testkit")]
+pub mod testkit;
 
 use std::path::PathBuf;
 
