@@ -34,7 +34,7 @@ pub enum ImportError {
         source: io::Error,
     },
     /// The backup cannot be written.
-    #[error("{0}. No backup was completed; repeat the import")]
+    #[error("{0}. Repeat the import; if that finds a backup in the store, the backup is complete")]
     Backup(#[from] BackupError),
 }
 

@@ -87,9 +87,12 @@ fn tokens(node: &mut Node, process: &Process, element: &Element) -> Checked {
     require(counted <= waiting, || {
         in_transition("has a token on a sequence flow")
     })?;
-    require(counted == waiting, || {
-        inconsistent("has more tokens at its joins than it counts")
-    })?;
+    // Zeebe also subtracts a token for an element that no flow has led to: after a modification, or
+    // for a compensation handler. Its joins rely only on their rows.
+    require(
+        counted == waiting || node.element.instance.children > 0,
+        || inconsistent("has more tokens at its joins than it counts"),
+    )?;
     for id in BTreeSet::from_iter(flows.iter().map(|flow| &flow.gateway)) {
         let unknown = || {
             inconsistent(&format!(
@@ -118,7 +121,7 @@ fn tokens(node: &mut Node, process: &Process, element: &Element) -> Checked {
             in_transition(&format!("is about to pass the gateway '{id}'"))
         })?;
     }
-    node.element.instance.tokens = counted as u32;
+    node.element.instance.tokens = waiting as u32;
     Ok(())
 }
 
@@ -256,14 +259,18 @@ fn stopped_step(node: &Node, element: &Element) -> Checked {
     })
 }
 
-/// Only an activity's own result may wait, while its output mappings fail.
+/// Only an element's own result or message may wait: before 8.5, while its output mappings fail.
 fn triggers(node: &Node, element: &Element) -> Checked {
-    let is_activity = element.trigger().is_none() && element.scope().is_none() && !is_body(node);
+    let takes_result = match &element.kind {
+        ElementKind::IntermediateCatchEvent(catch) => !catch.behind_event_based_gateway,
+        ElementKind::StartEvent(_) | ElementKind::BoundaryEvent(_) => false,
+        _ => element.scope().is_none() && !is_body(node),
+    };
     let is_result = match &node.element.triggers[..] {
         [] => true,
         [(_, trigger)] => {
             *trigger.target_element_id == *element.id
-                && is_activity
+                && takes_result
                 && node.element.instance.state() == ElementState::Completing
                 && has_own_incident(node)
         }
@@ -308,6 +315,13 @@ fn events(node: &Node, model: &Model) -> Checked {
         }
         match open.iter().position(|it| *it == (&*event.id, event_type)) {
             Some(position) => drop(open.swap_remove(position)),
+            // Zeebe opens them when the start event completes, Skep before it is activated.
+            None if node.is_starting => {
+                return Err(format!(
+                    "waits in its start event, so that '{}' is not awaited yet. Let it continue in Zeebe",
+                    event.id
+                ));
+            }
             // A timer that does not interrupt is gone after its last repetition.
             None if state == ElementState::Completing
                 || (event_type == EventType::Timer && !interrupts) => {}
@@ -321,6 +335,10 @@ fn events(node: &Node, model: &Model) -> Checked {
     }
     match open.first() {
         None => Ok(()),
+        // Zeebe 8.1 subscribes before it creates a job or calls a process. Skep would do it again.
+        Some((id, _)) if state == ElementState::Activating => Err(format!(
+            "awaits '{id}' before it is active. Resolve its incident in Zeebe"
+        )),
         Some((id, _)) => Err(inconsistent(&format!(
             "has a timer or subscription for '{id}' that its model does not explain"
         ))),

@@ -67,7 +67,8 @@ pub(super) fn convert(
         let (key, subscription) = message_start(&row)?;
         add(&row, key, StartEvent::Message(subscription))?;
     }
-    for row in partition.scan(&RowKey::new(partition.moved.signals)) {
+    let signals = partition.moved.signals.map(RowKey::new);
+    for row in signals.iter().flat_map(|table| partition.scan(table)) {
         let row = row?;
         let (key, subscription) = entities::signal_subscription(&row)?;
         if subscription.catch_event_instance_key < 0 {

@@ -37,7 +37,10 @@ pub(super) struct Node {
     /// The event sub-process that has interrupted it.
     pub interrupting_id: String,
     /// The number of listener jobs that were created in the current step.
+    /// [`Reader::job`] corrects that of Zeebe 8.5, which counts the completed ones.
     pub listener_jobs: u32,
+    /// Whether a start event in it has not completed.
+    pub is_starting: bool,
     /// The first reason to refuse the tree that was found while it was read.
     pub problem: Option<String>,
 }
@@ -102,7 +105,7 @@ impl Node {
             }),
             ..Default::default()
         };
-        let is_interrupted = outer.flag("interruptedByRuntimeInstruction")?;
+        let is_interrupted = outer.flag_or("interruptedByRuntimeInstruction", false)?;
         Ok(Node {
             element: Element {
                 key: row.last_key()?,
@@ -118,6 +121,7 @@ impl Node {
             counted_tokens: outer.number("activeSequenceFlows")?,
             interrupting_id: outer.text_or_empty("interruptingElementId")?,
             listener_jobs: outer.number_or("executionListenerIndex", 0)?,
+            is_starting: false,
             problem: is_interrupted.then(|| in_transition("is being terminated")),
         })
     }
@@ -224,6 +228,7 @@ impl Reader<'_> {
             }
             self.partition.mark_taken(&row);
             self.node.element.instance.children += u32::from(!is_called);
+            self.node.is_starting |= instance.element_type() == BpmnElementType::StartEvent;
             children.push(node);
         }
         Ok(children)
@@ -278,6 +283,9 @@ impl Reader<'_> {
                 ) {
                     self.node
                         .note(inconsistent("has the job of another element"));
+                }
+                if self.conversion.cluster.version.minor == 5 {
+                    self.node.listener_jobs = self.node.listener_jobs.saturating_add(1);
                 }
                 self.node.element.job = Some(stored);
                 self.incident(tables::JOB_INCIDENTS, key)?;
@@ -411,9 +419,9 @@ impl Reader<'_> {
     fn signal_subscriptions(&mut self) -> Result<()> {
         // The table by owner follows that by name.
         let by_name = self.partition.moved.signals;
-        if self.partition.row_count(by_name) == 0 {
+        let Some(by_name) = by_name.filter(|&it| self.partition.row_count(it) > 0) else {
             return Ok(());
-        }
+        };
         for entry in self.partition.scan(&RowKey::of(by_name + 1, self.key())) {
             let mut key = RowKey::new(by_name);
             key.bytes.extend(&entry?.key[16..]);

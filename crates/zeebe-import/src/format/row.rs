@@ -176,7 +176,15 @@ impl<'a> Record<'a> {
     }
 
     pub fn flag(&self, name: &str) -> Result<bool> {
-        self.field(name, Some(false), |value| match value {
+        self.boolean(name, None)
+    }
+
+    pub fn flag_or(&self, name: &str, default: bool) -> Result<bool> {
+        self.boolean(name, Some(default))
+    }
+
+    fn boolean(&self, name: &str, default: Option<bool>) -> Result<bool> {
+        self.field(name, default, |value| match value {
             ValueRef::Boolean(flag) => Some(*flag),
             _ => None,
         })

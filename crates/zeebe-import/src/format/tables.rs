@@ -48,6 +48,7 @@ pub(crate) const FORM_VERSIONS: u64 = 69;
 pub(crate) const USER_TASKS: u64 = 79;
 pub(crate) const USER_TASK_STATES: u64 = 80;
 pub(crate) const COMPENSATIONS: u64 = 81;
+pub(crate) const CLOCK: u64 = 88;
 pub(crate) const ROUTING: u64 = 96;
 pub(crate) const RESOURCES: u64 = 100;
 pub(crate) const RESOURCE_VERSIONS: u64 = 101;
@@ -66,7 +67,8 @@ pub(crate) struct Moved {
     pub process_subscriptions: u64,
     pub decisions: u64,
     pub requirements: u64,
-    pub signals: u64,
+    /// By name. Zeebe 8.1 has no signals, and uses their number for something else.
+    pub signals: Option<u64>,
 }
 
 impl Moved {
@@ -81,7 +83,11 @@ impl Moved {
             process_subscriptions: choose(32, 75),
             decisions: choose(43, 61),
             requirements: choose(44, 62),
-            signals: if version.minor >= 4 { 77 } else { 50 },
+            signals: match version.minor {
+                1 => None,
+                2 | 3 => Some(50),
+                _ => Some(77),
+            },
         }
     }
 }
@@ -186,7 +192,7 @@ const TABLES: &[(u64, u32, u32, &str, Treatment)] = &[
     (85, 6, 8, "MESSAGE_CORRELATION", REQUESTS),
     (86, 6, 8, "USERS", IDENTITY),
     (87, 6, 8, "USER_KEY_BY_USERNAME", IDENTITY),
-    (88, 6, 8, "CLOCK", Unfinished("the clock is pinned or offset, and must be reset")),
+    (88, 6, 8, "CLOCK", Converted),
     (89, 6, 8, "AUTHORIZATIONS", IDENTITY),
     (90, 6, 8, "PERMISSIONS", IDENTITY),
     (91, 6, 8, "PROCESS_DEFINITION_KEY_BY_PROCESS_ID_AND_VERSION_TAG", Derived),

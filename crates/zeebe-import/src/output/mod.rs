@@ -132,7 +132,7 @@ impl Converted {
     /// Writes the backup, and returns its id.
     ///
     /// # Errors
-    /// If the store fails. The backup is then incomplete, and cannot be restored.
+    /// If the store fails. Unless all manifests were written by then, the backup cannot be restored.
     pub async fn upload(
         &self,
         destination: &Destination,

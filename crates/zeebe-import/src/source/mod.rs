@@ -190,6 +190,15 @@ fn take_bookkeeping(partition: &Partition) -> Result<()> {
             return Err(row.unknown("entry", name.as_bytes()));
         }
     }
+    // The row remains after the clock is reset.
+    for row in partition.take_all(&RowKey::new(tables::CLOCK))? {
+        if row.record(&["type", "time"])?.text("type")? != "NONE" {
+            return Err(ImportError::Refused(format!(
+                "partition {}: Zeebe's clock is pinned or offset. Reset it, pause Zeebe again, and take new snapshots",
+                partition.id
+            )));
+        }
+    }
     Ok(())
 }
 

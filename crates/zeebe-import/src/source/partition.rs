@@ -155,6 +155,46 @@ impl Partition {
                 examples,
             });
         }
+        let (starts, signals) = (self.moved.message_starts, self.moved.signals);
+        for table in [Some(tables::TIMERS), Some(starts), signals]
+            .into_iter()
+            .flatten()
+        {
+            found.extend(self.dangling_entries(table)?);
+        }
         Ok(found)
+    }
+
+    /// The entries in the index of a table of events that lack their rows. A model does not say
+    /// which start events and cycles are still open, so nothing else shows that one is lost.
+    fn dangling_entries(&self, table: u64) -> Result<Option<Orphans>> {
+        let index = table + 1;
+        let rows = self.row_count(index).saturating_sub(self.row_count(table));
+        if rows == 0 {
+            return Ok(None);
+        }
+        let mut examples = Vec::new();
+        for entry in self.scan(&RowKey::new(index)) {
+            let entry = entry?;
+            // An entry begins with a timer's due date, or with the owner that ends the row's key.
+            let (first, rest) = entry.key[8..].split_at_checked(8).unwrap_or_default();
+            let mut key = RowKey::new(table);
+            key.bytes.extend(rest);
+            if table != tables::TIMERS {
+                key.bytes.extend(first);
+            }
+            if self.get(key)?.is_none() {
+                examples.push(entry.name());
+            }
+            if examples.len() == ORPHANS_NAMED_MAX {
+                break;
+            }
+        }
+        Ok(Some(Orphans {
+            partition: self.id,
+            table: self.accounts[&index].table.name,
+            rows,
+            examples,
+        }))
     }
 }

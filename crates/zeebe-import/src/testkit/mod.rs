@@ -226,6 +226,12 @@ impl Zeebe {
         }
     }
 
+    /// Changes the clock to `PIN` or `OFFSET`, or resets it with `NONE`; from 8.6 on.
+    pub fn set_clock(&mut self, modification: &str) {
+        let clock = record! {self.minor; type: modification, time: 0};
+        self.everywhere(key!(88, "MODIFICATION"), encode(&clock));
+    }
+
     /// Assigns a key.
     pub fn next_key(&mut self, partition: u32) -> i64 {
         let last = &mut self.last_keys[partition as usize - 1];
