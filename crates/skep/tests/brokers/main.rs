@@ -41,6 +41,7 @@ mod feature_level;
 mod histories;
 mod history;
 mod identity_recovery;
+mod import;
 mod in_place;
 mod keeper;
 mod keys_above;
