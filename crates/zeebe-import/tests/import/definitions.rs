@@ -73,7 +73,13 @@ scenarios! {
         z.deploy_decision("graph", "rate", &decision(1));
         let latest = z.deploy_decision("graph", "rate", &decision(2));
         let call = r#"<zeebe:calledDecision decisionId="rate" resultVariable="rate"/>"#;
-        let root = start(z, &with_task().element("businessRuleTask", "decide", "").extension(call).end());
+        let root = start(
+            z,
+            &with_task()
+                .element("businessRuleTask", "decide", "")
+                .extension(call)
+                .end(),
+        );
         let (_, job) = task(z, root, "task");
         move |skep: &mut Skep| {
             skep.complete(job, "{}");
@@ -87,12 +93,18 @@ scenarios! {
         let form = z.deploy_form("form", FORM);
         move |skep: &mut Skep| {
             assert_eq!(deploy(skep, "form.form", FORM), (form, 1));
-            assert_eq!(deploy(skep, "form.form", r#"{"id":"form","components":[]}"#).1, 2);
+            assert_eq!(
+                deploy(skep, "form.form", r#"{"id":"form","components":[]}"#).1,
+                2
+            );
         }
     }
 
     tenants_keep_their_jobs_and_messages_apart in 3..=8, |z| {
-        let model = with_task().end().message_boundary("stop", "task", "stop", "=key").end();
+        let model = with_task()
+            .end()
+            .message_boundary("stop", "task", "stop", "=key")
+            .end();
         let jobs = ["<default>", "acme"].map(|tenant| {
             z.tenant = tenant;
             let root = start(z, &model);

@@ -32,7 +32,9 @@ scenarios! {
     }
 
     boundary_timer_interrupts_its_task in 1..=8, |z| {
-        let model = with_task().end().timer_boundary("late", "task", "timeDuration", "PT1H");
+        let model = with_task()
+            .end()
+            .timer_boundary("late", "task", "timeDuration", "PT1H");
         let root = start(z, &model.end());
         let (element, _) = task(z, root, "task");
         z.timer(element, "late", -5_000, 1);
@@ -44,8 +46,15 @@ scenarios! {
 
     cycles_continue_with_their_remaining_repetitions in 1..=8, |z| {
         let mut model = with_task().end();
-        for (id, cycle) in [("some", "R5/PT1M"), ("endless", "R/PT1M"), ("over", "R1/PT1M")] {
-            model = model.timer_boundary(id, "task", "timeCycle", cycle).non_interrupting().end();
+        for (id, cycle) in [
+            ("some", "R5/PT1M"),
+            ("endless", "R/PT1M"),
+            ("over", "R1/PT1M"),
+        ] {
+            model = model
+                .timer_boundary(id, "task", "timeCycle", cycle)
+                .non_interrupting()
+                .end();
         }
         let root = start(z, &model);
         let (element, job) = task(z, root, "task");
@@ -53,13 +62,18 @@ scenarios! {
         z.timer(element, "endless", 60_000, -1);
         move |skep: &mut Skep| {
             (0..6).for_each(|_| skep.advance(60_000));
-            assert_eq!(["some", "endless", "over"].map(|it| skep.completed(it)), [2, 6, 0]);
+            assert_eq!(
+                ["some", "endless", "over"].map(|it| skep.completed(it)),
+                [2, 6, 0]
+            );
             skep.complete(job, "{}");
         }
     }
 
     start_timer_continues_its_cycle in 1..=8, |z| {
-        let model = ProcessBuilder::new("p").timer_start("tick", "timeCycle", "R5/PT1M").end();
+        let model = ProcessBuilder::new("p")
+            .timer_start("tick", "timeCycle", "R5/PT1M")
+            .end();
         let process = z.deploy("p", &model.xml());
         z.start_timer(process, "tick", 60_000, 2);
         move |skep: &mut Skep| {
@@ -86,10 +100,16 @@ scenarios! {
     }
 
     received_message_survives_a_failed_output_mapping in 1..=8, |z| {
-        let model = process().message_catch("paid", "paid", "=key").output("=x + y", "sum").end();
+        let model = process()
+            .message_catch("paid", "paid", "=key")
+            .output("=x + y", "sum")
+            .end();
         let model = model.move_to("start").receive_task("sent", "sent", "=key");
         let root = start(z, &model.output("=x - y", "difference").end());
-        let kinds = [("INTERMEDIATE_CATCH_EVENT", "paid"), ("RECEIVE_TASK", "sent")];
+        let kinds = [
+            ("INTERMEDIATE_CATCH_EVENT", "paid"),
+            ("RECEIVE_TASK", "sent"),
+        ];
         let incidents = kinds.map(|(element_type, id)| {
             let element = z.enter(root, element_type, id);
             z.variables(element, r#"{"x":3}"#);
@@ -101,13 +121,21 @@ scenarios! {
         move |skep: &mut Skep| {
             skep.set_variables(root, r#"{"y":2}"#);
             incidents.into_iter().for_each(|it| skep.resolve(it));
-            assert_eq!(["sum", "difference"].map(|it| skep.variable(root, it)), ["5", "1"]);
+            assert_eq!(
+                ["sum", "difference"].map(|it| skep.variable(root, it)),
+                ["5", "1"]
+            );
         }
     }
 
     boundary_messages_interrupt_or_repeat in 1..=8, |z| {
-        let model = with_task().end().message_boundary("stop", "task", "stop", "=key").end();
-        let model = model.message_boundary("note", "task", "note", "=key").non_interrupting();
+        let model = with_task()
+            .end()
+            .message_boundary("stop", "task", "stop", "=key")
+            .end();
+        let model = model
+            .message_boundary("note", "task", "note", "=key")
+            .non_interrupting();
         let root = start(z, &model.end());
         let (element, _) = task(z, root, "task");
         z.subscribe(element, "stop", ON_1, true);
@@ -116,13 +144,20 @@ scenarios! {
         let received = z.publish("note", ON_1, "", "{}");
         z.correlated(received, root.process);
         move |skep: &mut Skep| {
-            ["note", "note", "stop"].into_iter().for_each(|it| skep.publish(it, ON_1, "{}"));
-            assert_eq!(["note", "stop", "task"].map(|it| skep.completed(it)), [2, 1, 0]);
+            ["note", "note", "stop"]
+                .into_iter()
+                .for_each(|it| skep.publish(it, ON_1, "{}"));
+            assert_eq!(
+                ["note", "stop", "task"].map(|it| skep.completed(it)),
+                [2, 1, 0]
+            );
         }
     }
 
     boundary_event_completes_after_its_incident in 1..=8, |z| {
-        let model = with_task().end().message_boundary("stop", "task", "stop", "=key");
+        let model = with_task()
+            .end()
+            .message_boundary("stop", "task", "stop", "=key");
         let root = start(z, &model.output("=x + y", "sum").end());
         let event = z.enter(root, "BOUNDARY_EVENT", "stop");
         z.variables(event, r#"{"x":3}"#);
@@ -177,10 +212,20 @@ scenarios! {
     }
 
     interrupted_scope_keeps_only_its_boundary_events in 1..=8, |z| {
-        let model = process().sub_process("scope").start().parallel_gateway("fork");
-        let model = model.service_task("task", "task").parallel_gateway("join").end();
-        let model = with_handler(model.move_to("fork").connect_to("join"), true).leave().end_at("after");
-        let model = model.timer_boundary("late", "scope", "timeDuration", "PT1H").end();
+        let model = process()
+            .sub_process("scope")
+            .start()
+            .parallel_gateway("fork");
+        let model = model
+            .service_task("task", "task")
+            .parallel_gateway("join")
+            .end();
+        let model = with_handler(model.move_to("fork").connect_to("join"), true)
+            .leave()
+            .end_at("after");
+        let model = model
+            .timer_boundary("late", "scope", "timeDuration", "PT1H")
+            .end();
         let first = start(z, &model);
         let jobs = [first, z.start(1, first.process)].map(|root| {
             let scope = z.enter(root, "SUB_PROCESS", "scope");
@@ -242,17 +287,24 @@ scenarios! {
     }
 
     signal_starts_an_instance_on_any_partition in 2..=8, |z| {
-        let model = ProcessBuilder::new("p").definitions(ALARM).element("startEvent", "alarm", SIGNAL);
+        let model =
+            ProcessBuilder::new("p")
+                .definitions(ALARM)
+                .element("startEvent", "alarm", SIGNAL);
         let process = z.deploy("p", &model.end().xml());
         z.signal_start(process, "alarm");
         move |skep: &mut Skep| {
-            [1, 2].into_iter().for_each(|partition| skep.broadcast(partition, "alarm"));
+            [1, 2]
+                .into_iter()
+                .for_each(|partition| skep.broadcast(partition, "alarm"));
             assert_eq!(skep.completed("p"), 2);
         }
     }
 
     signal_reaches_a_waiting_event in 3..=8, |z| {
-        let model = process().definitions(ALARM).element("intermediateCatchEvent", "alarm", SIGNAL);
+        let model = process()
+            .definitions(ALARM)
+            .element("intermediateCatchEvent", "alarm", SIGNAL);
         let root = start(z, &model.end());
         let event = z.enter(root, "INTERMEDIATE_CATCH_EVENT", "alarm");
         z.await_signal(event, "alarm");

@@ -160,7 +160,9 @@ scenarios! {
         z.token(root, "join", &flow(&forked("parallelGateway"), "a", "join"));
         let (_, other) = task(z, root, "b");
         move |skep: &mut Skep| {
-            [job, other].into_iter().for_each(|it| skep.complete(it, "{}"));
+            [job, other]
+                .into_iter()
+                .for_each(|it| skep.complete(it, "{}"));
             assert_eq!(["join", "p"].map(|it| skep.completed(it)), [2, 1]);
         }
     }
@@ -186,9 +188,21 @@ scenarios! {
     }
 
     boundary_event_interrupts_a_loop_of_sub_processes in 1..=8, |z| {
-        let model = process().sub_process("each").start().service_task("task", "task").end().leave();
-        let model = model.multi_instance(false, r#"inputCollection="=[1,2]""#).end();
-        let root = start(z, &model.timer_boundary("late", "each", "timeDuration", "PT1H").end());
+        let model = process()
+            .sub_process("each")
+            .start()
+            .service_task("task", "task")
+            .end()
+            .leave();
+        let model = model
+            .multi_instance(false, r#"inputCollection="=[1,2]""#)
+            .end();
+        let root = start(
+            z,
+            &model
+                .timer_boundary("late", "each", "timeDuration", "PT1H")
+                .end(),
+        );
         let body = z.enter(root, "MULTI_INSTANCE_BODY", "each");
         z.timer(body, "late", 1_000, 1);
         let scopes = [z.repeat(body, "SUB_PROCESS"), z.repeat(body, "SUB_PROCESS")];
@@ -211,7 +225,10 @@ scenarios! {
     error_rises_through_a_call_tree in 1..=8, |z| {
         let (_, _, job) = call_tree(z);
         move |skep: &mut Skep| {
-            let error = skep_protocol::values::Job { error_code: "code".into(), ..Default::default() };
+            let error = skep_protocol::values::Job {
+                error_code: "code".into(),
+                ..Default::default()
+            };
             skep.tell(job, skep_protocol::JobIntent::ThrowError, error);
             assert_eq!(skep.completed("caught"), 1);
         }

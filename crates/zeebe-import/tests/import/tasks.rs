@@ -49,11 +49,21 @@ scenarios! {
         let root = start(z, &with_task().header("a", "ä").end());
         z.variables(root, VALUES);
         let (element, job) = task(z, root, "task");
-        z.set_job(job, "customHeaders", Value::Map(vec![("a".into(), "ä".into())]));
+        z.set_job(
+            job,
+            "customHeaders",
+            Value::Map(vec![("a".into(), "ä".into())]),
+        );
         move |skep: &mut Skep| {
             let (key, found) = skep.work("task", "{}");
-            assert_eq!((key, found.retries, &*found.custom_headers), (job, 3, r#"{"a":"ä"}"#));
-            assert_eq!((found.element_instance_key, &*found.element_id), (element.key, "task"));
+            assert_eq!(
+                (key, found.retries, &*found.custom_headers),
+                (job, 3, r#"{"a":"ä"}"#)
+            );
+            assert_eq!(
+                (found.element_instance_key, &*found.element_id),
+                (element.key, "task")
+            );
             assert_eq!(found.process_definition_key, root.process.key);
             let parse = |json| serde_json::from_str::<serde_json::Value>(json).unwrap();
             assert_eq!(parse(&found.variables), parse(VALUES));
@@ -79,7 +89,10 @@ scenarios! {
         z.back_off(job, 5_000);
         let incident = z.fail(element, job);
         move |skep: &mut Skep| {
-            let retries = values::Job { retries: 1, ..Default::default() };
+            let retries = values::Job {
+                retries: 1,
+                ..Default::default()
+            };
             skep.tell(job, JobIntent::UpdateRetries, retries);
             skep.advance(100_000);
             assert_eq!(skep.activate("task"), []);
@@ -100,7 +113,12 @@ scenarios! {
 
     activation_is_repeated_after_its_incident in 1..=8, |z| {
         let model = process().service_task("task", "=kind").end();
-        let root = start(z, &model.timer_boundary("late", "task", "timeDuration", "PT1S").end());
+        let root = start(
+            z,
+            &model
+                .timer_boundary("late", "task", "timeDuration", "PT1S")
+                .end(),
+        );
         let element = z.enter(root, "SERVICE_TASK", "task");
         let incident = z.incident(element, "ACTIVATING", "EXTRACT_VALUE_ERROR");
         move |skep: &mut Skep| {
@@ -114,7 +132,12 @@ scenarios! {
 
     completion_keeps_the_result_of_the_job in 1..=8, |z| {
         let model = with_task().output("=x + y", "sum").end();
-        let root = start(z, &model.timer_boundary("late", "task", "timeDuration", "PT1H").end());
+        let root = start(
+            z,
+            &model
+                .timer_boundary("late", "task", "timeDuration", "PT1H")
+                .end(),
+        );
         let element = z.enter(root, "SERVICE_TASK", "task");
         z.timer(element, "late", 1_000, 1);
         z.set(7, element.key, "jobKey", -1);
@@ -127,12 +150,18 @@ scenarios! {
         move |skep: &mut Skep| {
             skep.set_variables(root, r#"{"y":2}"#);
             skep.resolve(incident);
-            assert_eq!((skep.variable(root, "sum"), skep.variable(root, "x")), ("3", "unchanged"));
+            assert_eq!(
+                (skep.variable(root, "sum"), skep.variable(root, "x")),
+                ("3", "unchanged")
+            );
         }
     }
 
     gateway_decides_again_after_its_incident in 1..=8, |z| {
-        let model = process().exclusive_gateway("choice").condition("=go").end_at("yes");
+        let model = process()
+            .exclusive_gateway("choice")
+            .condition("=go")
+            .end_at("yes");
         let root = start(z, &model.move_to("choice").condition("=false").end());
         let gateway = z.enter(root, "EXCLUSIVE_GATEWAY", "choice");
         let incident = z.incident(gateway, "ACTIVATING", "EXTRACT_VALUE_ERROR");
@@ -164,18 +193,37 @@ scenarios! {
     native_user_task_keeps_its_assignment_and_form in 4..=8, |z| {
         let form = z.deploy_form("form", r#"{"id":"form"}"#);
         let native = r#"<zeebe:userTask/><zeebe:formDefinition formId="form"/>"#;
-        let root = start(z, &process().element("userTask", "review", "").extension(native).end());
+        let root = start(
+            z,
+            &process()
+                .element("userTask", "review", "")
+                .extension(native)
+                .end(),
+        );
         let element = z.enter(root, "USER_TASK", "review");
-        let (key, priority) = (z.user_task(element, form), if z.minor < 6 { 50 } else { 70 });
+        let (key, priority) = (
+            z.user_task(element, form),
+            if z.minor < 6 { 50 } else { 70 },
+        );
         move |skep: &mut Skep| {
-            let found = skep.inventory().into_iter().rev().find_map(|it| match it.value {
-                RecordValue::UserTask(task) => Some(task),
-                _ => None,
-            });
+            let found = skep
+                .inventory()
+                .into_iter()
+                .rev()
+                .find_map(|it| match it.value {
+                    RecordValue::UserTask(task) => Some(task),
+                    _ => None,
+                });
             let found = found.unwrap();
-            assert_eq!((&*found.assignee, found.form_key, found.priority), ("ann", form, priority));
+            assert_eq!(
+                (&*found.assignee, found.form_key, found.priority),
+                ("ann", form, priority)
+            );
             assert_eq!(found.candidate_groups, ["staff"]);
-            let result = values::UserTask { variables: r#"{"ok":true}"#.into(), ..Default::default() };
+            let result = values::UserTask {
+                variables: r#"{"ok":true}"#.into(),
+                ..Default::default()
+            };
             skep.tell(key, UserTaskIntent::Complete, result);
             assert_eq!(skep.variable(root, "ok"), "true");
         }
@@ -204,7 +252,10 @@ scenarios! {
         let model = ProcessBuilder::new("p").extension(&listeners(&["start1", "end1"]));
         let root = start(z, &model.start().end());
         let ending = z.start(1, root.process);
-        let jobs = [z.listener(root, "START", 0, "start1"), z.listener(ending, "END", 0, "end1")];
+        let jobs = [
+            z.listener(root, "START", 0, "start1"),
+            z.listener(ending, "END", 0, "end1"),
+        ];
         move |skep: &mut Skep| {
             jobs.into_iter().for_each(|job| skep.complete(job, "{}"));
             skep.work("end1", "{}");
