@@ -266,7 +266,8 @@ pub enum DefinitionType {
     File,
 }
 
-/// Keeps deployments from assigning the numbers up to `highest`. Comes after the id's definitions.
+/// Keeps deployments from assigning the numbers up to `highest`. Definitions with these numbers
+/// that are written afterwards do not become the latest version.
 ///
 /// # Errors
 /// If the transaction cannot be read.

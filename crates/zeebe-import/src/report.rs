@@ -41,6 +41,9 @@ pub struct PartitionReport {
     /// The position of the last known record.
     #[serde(skip)]
     pub(crate) last_position: i64,
+    /// Its time in epoch milliseconds, if there is a log.
+    #[serde(skip)]
+    pub(crate) last_time: Option<i64>,
     /// Why the state does not lag.
     pub proof: Proof,
 }

@@ -88,13 +88,8 @@ pub async fn run(ImportCommand::Zeebe(arguments): ImportCommand) -> Result<(), F
         false => Some(Target::configured(arguments.config.as_deref())?),
     };
     if let Some(target) = &target {
-        // Saves the conversion if the store is in use. One that does not exist yet is created later.
-        if let Ok(store) = open_store(&target.store, Purpose::Ask)
-            && let Err(refused @ ImportError::Refused(_)) =
-                Destination::check(store, &target.config.cluster_name, now_ms()).await
-        {
-            return Err(failure(refused));
-        }
+        // Zeebe is paused, so a wrong store must not wait for the conversion.
+        target.destination().await?;
     }
     let progress = progress::shown();
     let converted = tokio::task::block_in_place(|| skep_zeebe_import::convert(&request, &progress));
@@ -175,11 +170,15 @@ impl Target {
         Err(Failure::new(Code::Usage, problem))
     }
 
-    async fn write(&self, converted: &Converted) -> Result<Written, Failure> {
+    async fn destination(&self) -> Result<(Destination, String), Failure> {
         let store = open_store(&self.store, Purpose::Write)?;
         let location = store.location();
         let destination = Destination::check(store, &self.config.cluster_name, now_ms()).await;
-        let (destination, progress) = (destination.map_err(failure)?, progress::shown());
+        Ok((destination.map_err(failure)?, location))
+    }
+
+    async fn write(&self, converted: &Converted) -> Result<Written, Failure> {
+        let ((destination, location), progress) = (self.destination().await?, progress::shown());
         let id = converted.upload(&destination, now_ms(), &progress).await;
         Ok(Written {
             id: id.map_err(failure)?,

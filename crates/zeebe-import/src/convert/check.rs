@@ -9,8 +9,10 @@
 use std::collections::BTreeSet;
 
 use skep_bpmn::model::{
-    Element, ElementKind, EventType, ListenerEvent, Process, UserTaskImplementation,
+    Element, ElementKind, EventType, ListenerEvent, Process, Timer, TimerSource, Trigger,
+    UserTaskImplementation,
 };
+use skep_bpmn::timer::Cycle;
 use skep_engine::import::Model;
 use skep_engine::tables::element_instances::ElementState;
 use skep_engine::tables::jobs::JobState;
@@ -281,6 +283,11 @@ fn triggers(node: &Node, element: &Element) -> Checked {
     })
 }
 
+pub(super) fn is_endless_timer(event: &Element) -> bool {
+    matches!(event.trigger(), Some(Trigger::Timer(Timer::Cycle(TimerSource::Static(cycle))))
+        if cycle.repetitions() == Cycle::INFINITE)
+}
+
 /// Each event that is awaited has its timer or subscription, and no other one has.
 fn events(node: &Node, model: &Model) -> Checked {
     let element = &node.element;
@@ -324,7 +331,7 @@ fn events(node: &Node, model: &Model) -> Checked {
             }
             // A timer that does not interrupt is gone after its last repetition.
             None if state == ElementState::Completing
-                || (event_type == EventType::Timer && !interrupts) => {}
+                || (event_type == EventType::Timer && !interrupts && !is_endless_timer(event)) => {}
             None => {
                 return Err(format!(
                     "lacks the {what} of '{}'. Resolve its incidents in Zeebe, or modify it there",

@@ -1,7 +1,8 @@
 //! Processes, decisions, forms and other files, with their keys and versions.
 //!
 //! **Invariants**
-//! - All partitions have the same definitions, so those of partition 1 are written for each.
+//! - The definitions of partition 1 are written for every partition. Each difference is reported.
+//! - If the latest version of an id is refused, it has no latest version: no older one takes its place.
 //! - Only one resource at a time is in memory, apart from a bounded cache of compiled models.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -202,6 +203,10 @@ fn take_versions(partition: &Partition, highest: &mut Highest) -> Result<()> {
 pub(super) struct Definitions<'a> {
     first: &'a Partition,
     all: BTreeMap<Key, Definition>,
+    /// Definitions that only other partitions still have.
+    deleted: BTreeSet<Key>,
+    /// The latest version of each process.
+    pub latest: Vec<Key>,
     models: BTreeMap<Key, Model>,
     model_bytes: usize,
 }
@@ -212,13 +217,15 @@ impl<'a> Definitions<'a> {
         let mut definitions = Definitions {
             first: &partitions[0],
             all: take_all(&partitions[0])?,
+            deleted: BTreeSet::new(),
+            latest: Vec::new(),
             models: BTreeMap::new(),
             model_bytes: 0,
         };
         let mut highest = Highest::new();
         for partition in partitions {
             if partition.id > 1 {
-                definitions.compare(partition)?;
+                definitions.compare(conversion, partition)?;
             }
             take_versions(partition, &mut highest)?;
         }
@@ -228,20 +235,38 @@ impl<'a> Definitions<'a> {
         Ok(definitions)
     }
 
-    fn compare(&self, partition: &Partition) -> Result<()> {
-        let theirs = take_all(partition)?;
-        let differs = |key: &&Key| {
-            let [ours, theirs] =
-                [&self.all, &theirs].map(|all| all.get(key).map(|it| &it.deployed));
-            ours != theirs
-        };
-        match self.all.keys().chain(theirs.keys()).find(differs) {
-            None => Ok(()),
-            Some(key) => Err(ImportError::Refused(format!(
-                "partitions 1 and {} differ in definition {key}. Give the directories of one cluster. {PAUSE_AGAIN}",
-                partition.id
-            ))),
+    /// Zeebe can lose a deployment or a deletion on its way to a partition.
+    fn compare(&mut self, conversion: &mut Conversion<'_>, partition: &Partition) -> Result<()> {
+        let (mut theirs, number) = (take_all(partition)?, partition.id);
+        for (&key, ours) in &self.all {
+            let (_, id, version) = ours.name();
+            match theirs.remove(&key) {
+                Some(same) if same.deployed == ours.deployed => {}
+                Some(_) => {
+                    return Err(ImportError::Refused(format!(
+                        "partitions 1 and {number} differ in definition {key}, version {version} of '{id}'. Give the directories of one cluster"
+                    )));
+                }
+                None => {
+                    let reason = format!(
+                        "partition {number} lacks it. If the directories are of one cluster, --skip-refused imports it from partition 1"
+                    );
+                    conversion.refuse(Subject::Definition, &ours.tenant, id, reason, key);
+                }
+            }
         }
+        for (key, extra) in theirs {
+            let reason = format!("partition 1 has deleted it, but partition {number} has not");
+            conversion.refuse(
+                Subject::Definition,
+                &extra.tenant,
+                extra.name().1,
+                reason,
+                key,
+            );
+            self.deleted.insert(key);
+        }
+        Ok(())
     }
 
     fn content(&self, definition: &Definition) -> Result<Vec<u8>> {
@@ -276,8 +301,9 @@ impl<'a> Definitions<'a> {
             let Some(problem) = problem else { continue };
             let definition = &self.all[&key];
             let (_, id, version) = definition.name();
+            let problem = Vec::from_iter(problem.split_whitespace()).join(" ");
             let reason = format!(
-                "Skep cannot execute version {version}: {problem}. Without it, the highest remaining version is the latest"
+                "Skep cannot execute version {version}: {problem}. If it is the latest, starts and calls of '{id}' fail until you deploy a new version"
             );
             conversion.refuse(Subject::Definition, &definition.tenant, id, reason, key);
             for key in keys {
@@ -357,8 +383,22 @@ impl<'a> Definitions<'a> {
         Ok(())
     }
 
-    fn write(&self, conversion: &mut Conversion<'_>, mut highest: Highest) -> Result<()> {
+    fn write(&mut self, conversion: &mut Conversion<'_>, mut highest: Highest) -> Result<()> {
         let (mut rows, mut seen) = (Rows::default(), BTreeSet::new());
+        let mut by_version = Vec::from_iter(self.all.values());
+        by_version.sort_by_key(|it| it.name().2);
+        let latest = by_version
+            .into_iter()
+            .map(|it| ((&it.tenant, it.name().0, it.name().1), it));
+        for ((tenant, of, id), latest) in BTreeMap::from_iter(latest) {
+            if of == DefinitionType::Process {
+                conversion.process(tenant, id);
+                self.latest.push(latest.key);
+            }
+            if !latest.is_valid {
+                import::reserve_versions(&mut rows, tenant, (of, id), latest.name().2)?;
+            }
+        }
         for definition in self.all.values() {
             let ((of, id, version), tenant) = (definition.name(), &definition.tenant);
             if version < 1 || !seen.insert((tenant, of, id, version)) {
@@ -397,7 +437,7 @@ impl<'a> Definitions<'a> {
 
     /// Whether Zeebe has a definition, even if it is refused.
     pub fn exists(&self, key: Key) -> bool {
-        self.all.contains_key(&key)
+        self.all.contains_key(&key) || self.deleted.contains(&key)
     }
 
     /// A converted process with its tenant.

@@ -1,17 +1,20 @@
 //! The subscriptions and timers of the start events of processes.
 //!
 //! Those of a refused definition are left out with it. Those without a definition, or without such
-//! an event in it, stay orphans.
+//! an event in it, stay orphans. A latest version that lacks one is reported.
+
+use std::collections::BTreeSet;
 
 use skep_bpmn::model::EventType;
 use skep_engine::import::{self, StartEvent};
 use skep_protocol::{Key, values};
 
 use super::definitions::Definitions;
-use super::{Conversion, entities};
+use super::{Conversion, check, entities};
 use crate::error::Result;
 use crate::format::{Row, RowKey, fields, tables};
 use crate::output::Rows;
+use crate::report::Subject;
 use crate::source::Partition;
 
 pub(super) fn convert(
@@ -19,6 +22,7 @@ pub(super) fn convert(
     definitions: &mut Definitions<'_>,
     partition: &Partition,
 ) -> Result<()> {
+    let mut open = BTreeSet::new();
     let mut add = |row: &Row, key: Key, event: StartEvent| {
         let (definition, id, event_type) = match &event {
             StartEvent::Message(it) => (
@@ -54,6 +58,7 @@ pub(super) fn convert(
         }
         partition.mark_taken(row);
         conversion.check_key(partition.id, key)?;
+        open.insert((definition, id.clone()));
         match event {
             StartEvent::Timer(_) => conversion.totals.timers += 1,
             _ => conversion.totals.subscriptions += 1,
@@ -82,6 +87,41 @@ pub(super) fn convert(
             // The next timer of a cycle names the instance that the last one has started.
             timer.process_instance_key = Key::NONE.0;
             add(&row, key, StartEvent::Timer(timer))?;
+        }
+    }
+    refuse_missing(conversion, definitions, partition.id, &open)
+}
+
+fn refuse_missing(
+    conversion: &mut Conversion<'_>,
+    definitions: &mut Definitions<'_>,
+    partition: u32,
+    open: &BTreeSet<(i64, String)>,
+) -> Result<()> {
+    for key in definitions.latest.clone() {
+        let Some((tenant, model)) = definitions.model(key)? else {
+            continue;
+        };
+        let process = model.process();
+        for start in process
+            .scope()
+            .start_events
+            .iter()
+            .map(|&it| process.element(it))
+        {
+            let is_expected = match start.event_type() {
+                Some(EventType::Message | EventType::Signal) => {
+                    partition <= conversion.cluster.message_partitions
+                }
+                _ => partition == 1 && check::is_endless_timer(start),
+            };
+            if is_expected && !open.contains(&(key.0, start.id.to_string())) {
+                let reason = format!(
+                    "the start event '{}' is not open on partition {partition}. Deploy a new version; --skip-refused imports this one as it is",
+                    start.id
+                );
+                conversion.refuse(Subject::Definition, &tenant, &process.id, reason, key);
+            }
         }
     }
     Ok(())

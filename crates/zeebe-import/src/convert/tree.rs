@@ -448,7 +448,7 @@ impl Reader<'_> {
             let lock = RowKey::new(tables::START_LOCKS)
                 .text(&self.node.process_id)
                 .text(correlation_key);
-            if !correlation_key.is_empty() && partition.get(lock)?.is_some() {
+            if partition.take(lock)?.is_some() && !correlation_key.is_empty() {
                 messages::check_routing(self.conversion, correlation_key, partition.id)?;
                 correlation_key.clone_into(&mut self.node.element.started_for);
             }

@@ -128,7 +128,7 @@ const TABLES: &[(u64, u32, u32, &str, Treatment)] = &[
     (22, 1, 8, "MESSAGE_DEADLINES", Converted),
     (23, 1, 8, "MESSAGE_IDS", Derived),
     (24, 1, 8, "MESSAGE_CORRELATED", Converted),
-    (25, 1, 8, "MESSAGE_PROCESSES_ACTIVE_BY_CORRELATION_KEY", Derived),
+    (25, 1, 8, "MESSAGE_PROCESSES_ACTIVE_BY_CORRELATION_KEY", Converted),
     (26, 1, 8, "MESSAGE_PROCESS_INSTANCE_CORRELATION_KEYS", Converted),
     (27, 1, 8, "MESSAGE_SUBSCRIPTION_BY_KEY", Converted),
     (29, 1, 8, "MESSAGE_SUBSCRIPTION_BY_NAME_AND_CORRELATION_KEY", Derived),

@@ -143,7 +143,13 @@ impl Converted {
         let (options, cancel) = (UploadOptions::default(), Cancel::new());
         let read_bytes = Arc::new(AtomicU64::new(0));
         progress(Step::Uploading, 0, self.sorted.bytes);
-        for partition in &self.report.partitions {
+        // A partition's clock never goes back, so that of this machine must not put it ahead.
+        let partitions = &self.report.partitions;
+        let logged = partitions
+            .iter()
+            .filter_map(|it| u64::try_from(it.last_time?).ok());
+        let time_ms = logged.max().map_or(now_ms, |logged| logged.min(now_ms));
+        for partition in partitions {
             let request = UploadRequest {
                 identity: self.identity(destination, partition),
                 content: Arc::new(PartitionContent {
@@ -154,12 +160,16 @@ impl Converted {
                 }),
                 index: None,
                 base: Base::None,
-                checkpoint_time_ms: now_ms,
+                checkpoint_time_ms: time_ms,
                 now_ms: Arc::new(move || now_ms),
                 log: None,
                 cancel: cancel.clone(),
             };
             let draft = upload_chunks(store, &request, &options).await?;
+            if partition.id as usize == partitions.len() {
+                // The last manifest completes the backup, and the upload may have taken long.
+                Destination::check(Arc::clone(store), &destination.cluster_name, now_ms).await?;
+            }
             publish(store, draft, &options, &cancel).await?;
         }
         let completed = complete_backup(&**store, *id, &options.retry).await?;

@@ -21,6 +21,8 @@ pub(super) struct LogEnd {
     pub processed: i64,
     /// The last command that the engine has written for itself to process later.
     pub follow_up: i64,
+    /// The time of the last record, in epoch milliseconds.
+    pub time: Option<i64>,
     /// The version of the broker that wrote the last record.
     pub version: Option<String>,
     /// The index of the last Raft entry.
@@ -40,6 +42,7 @@ pub(super) fn read(directory: &Path) -> Result<LogEnd> {
         position: -1,
         processed: -1,
         follow_up: -1,
+        time: None,
         version: None,
         index: None,
     };
@@ -144,7 +147,7 @@ fn read_record(record: &[u8], end: &mut LogEnd) -> Option<()> {
     if *fields.first()? == COMMAND && source >= 0 && !is_processed {
         end.follow_up = position;
     }
-    end.position = position;
+    (end.position, end.time) = (position, i64_at(record, 28));
     end.processed = end.processed.max(source);
     // Version 4 of the schema has moved the rejection type behind the broker's version.
     let offset = if metadata[6] >= 4 { 17 } else { 18 };

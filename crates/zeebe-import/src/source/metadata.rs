@@ -90,3 +90,9 @@ pub(super) fn flushed_index(directory: &Path, partition: u32) -> Result<Option<i
         i64_at(message(bytes.strip_prefix(&[1])?)?.0, 8)
     })
 }
+
+/// The id of the broker that has locked a replica's directory.
+pub(super) fn broker_id(directory: &Path, partition: u32) -> Result<Option<String>> {
+    let path = directory.join(format!(".raft-partition-partition-{partition}.lock"));
+    decode(&path, |id| Some(String::from_utf8_lossy(id).into_owned()))
+}

@@ -55,6 +55,7 @@ pub(crate) fn open(request: &Request, progress: &Progress) -> Result<Cluster> {
             state: selected.path.to_string_lossy().into_owned(),
             position: selected.position,
             last_position: selected.last_position,
+            last_time: selected.last_time,
             proof: selected.proof,
         });
         let partition = Partition::open(id, selected.database, version)?;

@@ -58,6 +58,8 @@ pub(super) struct Selected {
     pub position: i64,
     /// The last known record.
     pub last_position: i64,
+    /// Its time, if there is a log.
+    pub last_time: Option<i64>,
     /// The version of the broker that wrote the last record.
     pub version: Option<String>,
     pub proof: Proof,
@@ -69,6 +71,7 @@ pub(super) fn select(
     replicas: &[PathBuf],
     leaders: &[&Status],
 ) -> Result<Selected> {
+    let brokers = broker_ids(partition, replicas)?;
     let logs: Vec<LogEnd> = replicas
         .iter()
         .map(|it| log::read(it))
@@ -84,7 +87,7 @@ pub(super) fn select(
         )));
     }
     let proof = match leaders {
-        [] => proof_by_logs(partition, replicas, &logs, position)?,
+        [] => proof_by_logs(partition, &brokers, &logs, position)?,
         _ => proof_by_status(partition, leaders, position)?,
     };
     let newest = logs.into_iter().max_by_key(|log| log.position);
@@ -93,9 +96,27 @@ pub(super) fn select(
         path,
         position,
         last_position: newest.as_ref().map_or(-1, |it| it.position).max(position),
+        last_time: newest.as_ref().and_then(|log| log.time),
         version: newest.and_then(|log| log.version),
         proof,
     })
+}
+
+/// Each replica with the id of its broker. Two copies of one broker must not count as a majority.
+fn broker_ids(partition: u32, replicas: &[PathBuf]) -> Result<Vec<(&Path, Option<String>)>> {
+    let mut brokers: Vec<(&Path, Option<String>)> = Vec::new();
+    for replica in replicas {
+        let id = metadata::broker_id(replica, partition)?;
+        if let Some((other, Some(id))) = brokers.iter().find(|(_, other)| *other == id) {
+            return Err(ImportError::Arguments(format!(
+                "{} and {} are both of broker {id}. Give one directory for each broker of one cluster",
+                other.display(),
+                replica.display()
+            )));
+        }
+        brokers.push((replica, id));
+    }
+    Ok(brokers)
 }
 
 /// Opens the newest state, which must have reached `required`.
@@ -162,17 +183,18 @@ fn open(partition: u32, path: &Path) -> Result<(Database, i64)> {
 
 fn proof_by_logs(
     partition: u32,
-    replicas: &[PathBuf],
+    replicas: &[(&Path, Option<String>)],
     logs: &[LogEnd],
     position: i64,
 ) -> Result<Proof> {
     let (mut complete, mut count) = (0, 1);
-    for (replica, log) in replicas.iter().zip(logs) {
+    for ((replica, broker), log) in replicas.iter().zip(logs) {
         let configured = metadata::replica_count(replica, partition)?;
         let flushed = metadata::flushed_index(replica, partition)?;
         if let (Some(configured), Some(flushed), Some(index)) = (configured, flushed, log.index) {
             count = count.max(configured);
-            complete += usize::from(flushed <= index.cast_signed());
+            let is_identified = broker.is_some() || configured == 1;
+            complete += usize::from(is_identified && flushed <= index.cast_signed());
         }
     }
     let problem = if complete == 0 {
@@ -185,7 +207,7 @@ fn proof_by_logs(
         return Ok(Proof::Logs);
     };
     Err(ImportError::Refused(format!(
-        "the state of partition {partition} may lag: {problem}. Give the complete data directories of all brokers, or save GET /actuator/partitions of each paused broker and give it as --status"
+        "the state of partition {partition} may lag: {problem}. Give the complete data directories of all brokers, with their hidden files, or save GET /actuator/partitions of each paused broker and give it as --status"
     )))
 }
 

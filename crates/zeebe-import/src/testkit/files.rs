@@ -74,9 +74,12 @@ impl Zeebe {
     pub fn write(&self, parent: &Path) -> io::Result<Vec<PathBuf>> {
         let brokers = (0..self.brokers).map(|broker| parent.join(format!("zeebe-{broker}")));
         let directories = Vec::from_iter(brokers);
-        for directory in &directories {
+        for (broker, directory) in directories.iter().enumerate() {
             for (partition, rows) in (1..).zip(&self.states) {
                 self.write_replica(directory, partition, rows.clone().into_iter())?;
+                let lock = format!("{partition}/.raft-partition-partition-{partition}.lock");
+                let lock = directory.join("raft-partition/partitions").join(lock);
+                fs::write(lock, broker.to_string())?;
             }
         }
         Ok(directories)

@@ -22,7 +22,6 @@ const SILENT_ROWS: &[(u8, &str)] = &[
         25,
         "without this row, Zeebe has no lock for a message start either",
     ),
-    (26, "without this row, no instance holds the lock"),
     (81, "nothing else remembers a completed activity"),
     (
         125,

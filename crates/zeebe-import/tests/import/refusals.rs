@@ -1,5 +1,6 @@
 //! Instances, definitions and rows that cannot be converted exactly, and are named in the report.
 
+use skep_protocol::{Command, Key, ProcessInstanceCreationIntent, values};
 use skep_zeebe_import::Subject;
 use skep_zeebe_import::testkit::{Element, Value, Zeebe};
 
@@ -201,4 +202,74 @@ fn rows_of_a_lost_instance_are_named_as_orphans() {
     ];
     assert_eq!(tables, expected);
     assert_eq!(report.orphans[4].examples, [job.to_string()]);
+}
+
+fn reasons(zeebe: &Zeebe) -> Vec<String> {
+    let refusals = convert(zeebe).unwrap().report.refusals;
+    Vec::from_iter(refusals.into_iter().map(|it| it.reason))
+}
+
+#[test]
+fn older_version_does_not_replace_a_refused_latest_one() {
+    let mut zeebe = Zeebe::new(5, 2);
+    let root = start(&mut zeebe, &with_task().end());
+    let (_, job) = task(&mut zeebe, root, "task");
+    zeebe.deploy("p", &with_task().element("complexGateway", "x", "").xml());
+    let mut skep = Skep::load(&zeebe, &convert(&zeebe).unwrap());
+    let latest = values::ProcessInstanceCreation {
+        bpmn_process_id: "p".to_owned(),
+        version: -1,
+        ..Default::default()
+    };
+    let create = Command::new(Key::NONE, ProcessInstanceCreationIntent::Create, latest);
+    skep.ask(1, create).unwrap_err();
+    skep.complete(job, "{}");
+    skep.assert_ended();
+}
+
+#[test]
+fn partitions_that_lack_a_definition_are_named() {
+    for (lacking, reason, versions) in [
+        (1, "partition 2 lacks it", 1),
+        (0, "partition 1 has deleted it", 0),
+    ] {
+        let mut zeebe = Zeebe::new(5, 2);
+        zeebe.deploy("p", &with_task().end().xml());
+        zeebe.states[lacking].retain(|key, _| key[7] != 58);
+        let report = convert(&zeebe).unwrap().report;
+        assert!(report.refusals[0].reason.starts_with(reason), "{report:?}");
+        assert_eq!(report.totals.processes, versions);
+    }
+}
+
+#[test]
+fn closed_start_events_of_the_latest_version_are_named() {
+    let mut zeebe = Zeebe::new(5, 1);
+    let model = process().end().message_start("order", "order").end();
+    let model = model.timer_start("tick", "timeCycle", "R/PT1M").end();
+    let model = model.timer_start("twice", "timeCycle", "R2/PT1M").end();
+    zeebe.deploy("p", &model.xml());
+    let latest = zeebe.deploy("p", &model.xml());
+    assert_eq!(reasons(&zeebe).len(), 2);
+    zeebe.message_start(latest, "order");
+    assert!(reasons(&zeebe)[0].contains("'tick' is not open on partition 1"));
+    zeebe.start_timer(latest, "tick", 0, -1);
+    assert_eq!(reasons(&zeebe), [""; 0]);
+}
+
+#[test]
+fn endless_cycle_needs_its_timer() {
+    assert_refused(5, "lacks the timer of 'remind'", |zeebe| {
+        let model = with_task()
+            .end()
+            .timer_boundary("remind", "task", "timeCycle", "R/PT1H");
+        let xml = model
+            .end()
+            .xml()
+            .replace("attachedToRef", "cancelActivity=\"false\" attachedToRef");
+        let process = zeebe.deploy("p", &xml);
+        let root = zeebe.start(2, process);
+        task(zeebe, root, "task");
+        root
+    });
 }

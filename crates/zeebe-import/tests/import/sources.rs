@@ -10,6 +10,7 @@ use skep_zeebe_import::{ImportError, Proof, Request};
 use crate::harness::{ON_2, no_progress, request, start, task, with_task};
 
 const REPLICA: &str = "raft-partition/partitions/2";
+const LOCK: &str = ".raft-partition-partition-2.lock";
 const LOG: &str = "raft-partition-partition-2-1.log";
 
 /// Three brokers of 8.5 with an instance. Returns its job too.
@@ -103,7 +104,7 @@ fn state_that_is_unknown_or_unfinished_stops_the_import() {
         ("Refused", "unknown field 'novelty'", |z, job| z.set_job(job, "novelty", 1)),
         ("Refused", "unknown jobState 'NEW'", |z, job| z.set(17, job, "jobState", "NEW")),
         ("Refused", "has not reached all partitions", |z, job| z.mark(52, job)),
-        ("Refused", "differ in definition", |z, _| z.states[1].retain(|key, _| key[7] != 58)),
+        ("Refused", "differ in definition", |z, _| { let mut other = Zeebe::new(5, 2); other.deploy("p", &with_task().end_at("other").xml()); z.states[1] = other.states.remove(1); }),
         ("Refused", "belongs on partition 2", |z, _| { z.message_partitions = 1; z.publish("m", ON_2, "", "{}"); }),
         ("Refused", "lags", |z, _| z.log.push(Logged::event(POSITION + 3, POSITION + 2))),
         ("Refused", "102 is not processed", |z, _| z.log.push(Logged::command(POSITION + 2, POSITION))),
@@ -120,12 +121,14 @@ fn state_that_is_unknown_or_unfinished_stops_the_import() {
 fn incomplete_or_damaged_directories_stop_the_import() {
     type Change = fn(&mut Request);
     #[rustfmt::skip]
-    let cases: [(&str, &str, Change); 12] = [
+    let cases: [(&str, &str, Change); 14] = [
         ("Refused", "lack partition 2", |it| remove(it, "")),
         ("Refused", "has no snapshot", |it| remove(it, "snapshots")),
         ("Refused", "log is missing", |it| remove(it, LOG)),
         ("Refused", "only 1 of its 3 replicas", |it| it.directories.truncate(1)),
         ("Refused", "only 1 of its 3 replicas", |it| it.directories = vec![it.directories[0].clone(); 2]),
+        ("Arguments", "both of broker 0", |it| fs::write(it.directories[1].join(REPLICA).join(LOCK), "0").unwrap()),
+        ("Refused", "log is missing or incomplete", |it| remove(it, LOCK)),
         ("Refused", "PROCESSING, not PAUSED", |it| status(it, "PROCESSING", POSITION)),
         ("Refused", "lags", |it| status(it, "PAUSED", POSITION + 1)),
         ("Refused", "is outdated", |it| status(it, "PAUSED", POSITION - 1)),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use skep_backup::history::Recorded;
-use skep_backup::{BackupId, BackupState, RetryPolicy};
+use skep_backup::{BackupId, BackupState, RetryPolicy, find_restorable};
 use skep_blob::testkit::{Fault, FaultyBlobStore, Plan};
 use skep_blob::{BlobErrorKind, BlobRef, MemoryBlobStore};
 use skep_zeebe_import::testkit::{NOW, Zeebe};
@@ -61,4 +61,39 @@ async fn upload_that_was_interrupted_anywhere_can_be_repeated() {
         assert_eq!(repeated.is_err(), is_complete, "after {calls} calls");
         assert_eq!(completed(&store).await.len(), 1);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn clock_of_the_importing_machine_stays_out_of_the_state() {
+    let store: BlobRef = Arc::new(MemoryBlobStore::default());
+    let (ahead, retry) = (NOW as u64 + 7_200_000, RetryPolicy::default());
+    let destination = Destination::check(store.clone(), "cluster", ahead)
+        .await
+        .unwrap();
+    let id = converted()
+        .upload(&destination, ahead, &no_progress())
+        .await
+        .unwrap();
+    let found = find_restorable(&*store, id, 2, u32::MAX, ahead, &retry)
+        .await
+        .unwrap();
+    let times = Vec::from_iter(found.partitions.iter().map(|it| it.restored_time_ms()));
+    assert_eq!(times, [NOW as u64; 2]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn store_that_was_taken_during_the_upload_is_refused() {
+    let (converted, store): (_, BlobRef) = (converted(), Arc::new(MemoryBlobStore::default()));
+    let slow = Destination::check(store.clone(), "cluster", NOW as u64)
+        .await
+        .unwrap();
+    let id = import(&converted, store.clone()).await.unwrap();
+    let refused = converted.upload(&slow, NOW as u64, &no_progress()).await;
+    assert!(
+        refused
+            .unwrap_err()
+            .to_string()
+            .contains("already has backup 1")
+    );
+    assert_eq!(completed(&store).await, [id]);
 }
