@@ -114,3 +114,21 @@ tests:
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="SkepBackupUnattended"}', value: 1}
+  - name: a standby takes no backups
+    interval: 1m
+    input_series:
+      - {series: 'skep_standby_role{instance="west"}', values: 2x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
+  - name: a standby does not hide that its primary takes none
+    interval: 1m
+    input_series:
+      - {series: 'skep_standby_role{instance="east"}', values: 0x30}
+      - {series: 'skep_standby_role{instance="west"}', values: 2x30}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="SkepBackupUnattended"}', value: 1}

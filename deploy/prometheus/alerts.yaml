@@ -72,7 +72,8 @@ groups:
         annotations:
           summary: "The last good backup is more than two hours old: with an hourly schedule, one is missing"
       - alert: SkepBackupUnattended
-        expr: absent(skep_backup_last_completed_timestamp_seconds)
+        # A standby takes no backups, so it is silent if all nodes belong to one.
+        expr: absent(skep_backup_last_completed_timestamp_seconds) unless on () min(skep_standby_role) == 2
         for: 10m
         labels: {severity: warning}
         annotations:
