@@ -87,14 +87,15 @@ RESTORE = """\
 # First run restore-check.yaml with the same backup or time, and continue only if it succeeds.
 #   kubectl --namespace skep scale statefulset skep --replicas=0     (and wait until no pod is left)
 #   kubectl --namespace skep delete pvc data-skep-0 data-skep-1 data-skep-2
-#   sed 's/BACKUP_ID/7/' deploy/kubernetes/restore.yaml | kubectl --namespace skep apply --filename -
+#   sed "s/BACKUP_ID/7/; s/NONCE/$(date +%s)/" deploy/kubernetes/restore.yaml | kubectl --namespace skep apply --filename -
 # or for the state at a time
-#   sed 's/backupId=BACKUP_ID/to=2026-12-18T13:03:07Z/' deploy/kubernetes/restore.yaml | kubectl --namespace skep apply --filename -
+#   sed "s/backupId=BACKUP_ID/to=2026-12-18T13:03:07Z/; s/NONCE/$(date +%s)/" deploy/kubernetes/restore.yaml | kubectl --namespace skep apply --filename -
 #   kubectl --namespace skep wait --for=condition=complete --timeout=1h job --selector=app=skep-restore
 #   kubectl --namespace skep get pods --selector=app=skep-restore --output=wide     (expect three different nodes)
 #   kubectl --namespace skep delete job --selector=app=skep-restore
 #   kubectl --namespace skep scale statefulset skep --replicas=3
 # A job that fails is tried again, and says why in its log. One that runs twice changes nothing.
+# The nonce makes jobs fail on the volumes of an earlier restore. To create one job again, give it the others' nonce.
 # A volume may be bound to the node or zone of its first pod, so the jobs are spread like the brokers.
 """
 RESTORE_CHECK = """\
@@ -163,7 +164,7 @@ resources:
 
 def manifests() -> dict[Path, str]:
     plain, first_start, site = render(), render(*FIRST_START), render(*SITE)
-    restore = render(f"restore.backupId={SOME_BACKUP}")["restore"]
+    restore = render(f"restore.backupId={SOME_BACKUP}", "restore.nonce=NONCE")["restore"]
     check = render(f"restore.backupId={SOME_BACKUP}", "restore.dryRun=true")["restore"]
     texts = {f"kubernetes/{name}.yaml": header + plain[name] for name, header in HEADERS.items()}
     texts |= {

@@ -23,6 +23,9 @@ spec:
         app.kubernetes.io/component: restore-check
         app.kubernetes.io/instance: skep
         app.kubernetes.io/name: skep
+        sidecar.istio.io/inject: "false"
+      annotations:
+        linkerd.io/inject: disabled
     spec:
       restartPolicy: Never
       enableServiceLinks: false
@@ -42,12 +45,12 @@ spec:
           image: skep:0.2.0
           imagePullPolicy: IfNotPresent
           envFrom:
-            - configMapRef: {name: skep}
             - secretRef:
                 name: skep-s3
             - secretRef:
                 name: skep-clients
                 optional: true
+            - configMapRef: {name: skep}
           env:
             - name: ZEEBE_BROKER_CLUSTER_NODEID
               value: "0"

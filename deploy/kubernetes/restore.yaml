@@ -5,14 +5,15 @@
 # First run restore-check.yaml with the same backup or time, and continue only if it succeeds.
 #   kubectl --namespace skep scale statefulset skep --replicas=0     (and wait until no pod is left)
 #   kubectl --namespace skep delete pvc data-skep-0 data-skep-1 data-skep-2
-#   sed 's/BACKUP_ID/7/' deploy/kubernetes/restore.yaml | kubectl --namespace skep apply --filename -
+#   sed "s/BACKUP_ID/7/; s/NONCE/$(date +%s)/" deploy/kubernetes/restore.yaml | kubectl --namespace skep apply --filename -
 # or for the state at a time
-#   sed 's/backupId=BACKUP_ID/to=2026-12-18T13:03:07Z/' deploy/kubernetes/restore.yaml | kubectl --namespace skep apply --filename -
+#   sed "s/backupId=BACKUP_ID/to=2026-12-18T13:03:07Z/; s/NONCE/$(date +%s)/" deploy/kubernetes/restore.yaml | kubectl --namespace skep apply --filename -
 #   kubectl --namespace skep wait --for=condition=complete --timeout=1h job --selector=app=skep-restore
 #   kubectl --namespace skep get pods --selector=app=skep-restore --output=wide     (expect three different nodes)
 #   kubectl --namespace skep delete job --selector=app=skep-restore
 #   kubectl --namespace skep scale statefulset skep --replicas=3
 # A job that fails is tried again, and says why in its log. One that runs twice changes nothing.
+# The nonce makes jobs fail on the volumes of an earlier restore. To create one job again, give it the others' nonce.
 # A volume may be bound to the node or zone of its first pod, so the jobs are spread like the brokers.
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -86,6 +87,9 @@ spec:
         app.kubernetes.io/component: broker
         app.kubernetes.io/instance: skep
         app.kubernetes.io/name: skep
+        sidecar.istio.io/inject: "false"
+      annotations:
+        linkerd.io/inject: disabled
     spec:
       restartPolicy: Never
       enableServiceLinks: false
@@ -115,16 +119,16 @@ spec:
             claimName: data-skep-0
       containers:
         - name: restore
-          args: [restore, "--backupId=BACKUP_ID"]
+          args: [restore, "--backupId=BACKUP_ID", "--nonce=NONCE"]
           image: skep:0.2.0
           imagePullPolicy: IfNotPresent
           envFrom:
-            - configMapRef: {name: skep}
             - secretRef:
                 name: skep-s3
             - secretRef:
                 name: skep-clients
                 optional: true
+            - configMapRef: {name: skep}
           env:
             - name: ZEEBE_BROKER_CLUSTER_NODEID
               value: "0"
@@ -162,6 +166,9 @@ spec:
         app.kubernetes.io/component: broker
         app.kubernetes.io/instance: skep
         app.kubernetes.io/name: skep
+        sidecar.istio.io/inject: "false"
+      annotations:
+        linkerd.io/inject: disabled
     spec:
       restartPolicy: Never
       enableServiceLinks: false
@@ -191,16 +198,16 @@ spec:
             claimName: data-skep-1
       containers:
         - name: restore
-          args: [restore, "--backupId=BACKUP_ID"]
+          args: [restore, "--backupId=BACKUP_ID", "--nonce=NONCE"]
           image: skep:0.2.0
           imagePullPolicy: IfNotPresent
           envFrom:
-            - configMapRef: {name: skep}
             - secretRef:
                 name: skep-s3
             - secretRef:
                 name: skep-clients
                 optional: true
+            - configMapRef: {name: skep}
           env:
             - name: ZEEBE_BROKER_CLUSTER_NODEID
               value: "1"
@@ -238,6 +245,9 @@ spec:
         app.kubernetes.io/component: broker
         app.kubernetes.io/instance: skep
         app.kubernetes.io/name: skep
+        sidecar.istio.io/inject: "false"
+      annotations:
+        linkerd.io/inject: disabled
     spec:
       restartPolicy: Never
       enableServiceLinks: false
@@ -267,16 +277,16 @@ spec:
             claimName: data-skep-2
       containers:
         - name: restore
-          args: [restore, "--backupId=BACKUP_ID"]
+          args: [restore, "--backupId=BACKUP_ID", "--nonce=NONCE"]
           image: skep:0.2.0
           imagePullPolicy: IfNotPresent
           envFrom:
-            - configMapRef: {name: skep}
             - secretRef:
                 name: skep-s3
             - secretRef:
                 name: skep-clients
                 optional: true
+            - configMapRef: {name: skep}
           env:
             - name: ZEEBE_BROKER_CLUSTER_NODEID
               value: "2"

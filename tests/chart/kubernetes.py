@@ -130,9 +130,9 @@ class Namespace:
     def secret(self, name: str, **data: str) -> None:
         self.create("secrets", name, stringData=data)
 
-    def claim(self, name: str) -> None:
+    def claim(self, name: str, labels: Json = None) -> None:
         spec = {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}
-        self.create("persistentvolumeclaims", name, spec=spec)
+        self.create("persistentvolumeclaims", name, spec=spec, metadata={"name": name, "labels": labels})
 
     def data(self, kind: str, name: str) -> dict[str, str]:
         data = self.get(kind, name).get("data", {})
@@ -170,9 +170,9 @@ class Namespace:
         text = values if isinstance(values, str) else json.dumps(values)
         return self.helm("upgrade", "--install", release, chart, "--values=-", *options, text=text)
 
-    def refusal(self, values: Json, *settings: str) -> str:
+    def refusal(self, values: Json, *settings: str, release: str = "orders") -> str:
         try:
-            self.deploy(values, *settings)
+            self.deploy(values, *settings, release=release)
         except Refused as refusal:
             return str(refusal)
         raise AssertionError(f"{settings} were accepted")

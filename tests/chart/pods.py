@@ -189,7 +189,8 @@ class Release:
         for template in owner["spec"].get("volumeClaimTemplates", []):
             claim = f"{template['metadata']['name']}-{name}"
             if claim not in self.namespace.all("persistentvolumeclaims"):
-                self.namespace.create("persistentvolumeclaims", claim, spec=template["spec"])
+                metadata = {"name": claim, "labels": owner["spec"]["selector"]["matchLabels"]}
+                self.namespace.create("persistentvolumeclaims", claim, spec=template["spec"], metadata=metadata)
         pod = self.pods[name] = Pod(self.namespace, owner, name)
         pod.start()
         return pod

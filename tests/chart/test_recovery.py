@@ -4,13 +4,16 @@ import base64
 import json
 import re
 import unittest
+import urllib.request
 from pathlib import Path
 
-from kubernetes import Namespace
-from machine import ROOT, TOOLS, Json, Process, free_port, listens, new_directory, until
+import yaml
+from kubernetes import HELM, Namespace
+from machine import CHART, ROOT, TOOLS, Json, Process, free_port, listens, new_directory, run, until
 from pods import Pod, Release
 
 ORDER = ROOT / "examples/order.bpmn"
+DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 ONE_BROKER = {"clusterSize": "1", "partitionCount": "1", "replicationFactor": "1"}
 # As `openssl rand -base64 32 > FILE` writes it.
 KEY = base64.b64encode(bytes(range(32))).decode() + "\n"
@@ -68,6 +71,7 @@ class Recovery(unittest.TestCase):
 
             release.crash()
             namespace.helm("uninstall", "orders")
+            self.assertIn("skep-orders-zeebe-2 may hold", namespace.refusal(restore))
             for claim in namespace.all("persistentvolumeclaims"):
                 namespace.delete("persistentvolumeclaims", claim)
             namespace.deploy(restore)
@@ -98,6 +102,20 @@ class Recovery(unittest.TestCase):
             drill.has_instances(5)
             self.assertEqual(drill.pods["test-zeebe-0"].status("/actuator/health/active"), 503)
 
+            drill.crash()
+            drill.namespace.helm("uninstall", "test")
+            again = values | {"restore": {"backupId": backup_id}}
+            self.assertIn("skep-test-zeebe-0 may hold", drill.namespace.refusal(again, release="test"))
+            # As Argo CD does it: the chart sees no claims, so the job must fail. Each rendering is another restore.
+            jobs = []
+            for _ in range(2):
+                text = run([HELM, "template", "test", CHART, "--namespace=drill", "--values=-"], text=json.dumps(again))
+                jobs += [one for one in yaml.safe_load_all(text) if one and one["kind"] == "Job"]
+            self.assertNotEqual(*jobs)
+            drill.namespace.kubectl("apply", "--filename=-", text=text)
+            with self.assertRaisesRegex(AssertionError, "already restored from backup"):
+                drill.run_jobs()
+
     def test_standby_takes_over(self) -> None:
         values = {"orchestration": ONE_BROKER, "backup": self.bucket() | {"continuous": True, "schedule": "PT1H"}}
         with self.site("east") as east, self.site("west") as west:
@@ -109,6 +127,9 @@ class Recovery(unittest.TestCase):
             west.namespace.deploy(values, "standby.enabled=true")
             west.reconcile()
             west.has_instances(3)
+            # The alert about unattended backups relies on this.
+            metrics = f"http://127.0.0.1:{west.serving().ports.management}/actuator/prometheus"
+            until("west reports its role", lambda: b"skep_standby_role 2" in DIRECT.open(metrics).read())
             east.namespace.deploy(values, "standby.enabled=true")
             self.assertEqual(east.reconcile(), ["orders-zeebe-0"])
             self.assert_settings_are_read(east)

@@ -1,6 +1,7 @@
 """What the chart makes of values, and which it refuses."""
 
 import json
+import re
 import shutil
 import unittest
 
@@ -65,6 +66,43 @@ orchestration:
         secret: {existingSecret: oidc, existingSecretKey: secret}
 connectors: {enabled: false}
 """
+# Unquoted scalars, templates and conventions that users of Camunda's chart rely on.
+LOOSE = """
+global:
+  image: {registry: r.example.com/, tag: "1.10"}
+  commonLabels: {release: "{{ .Release.Name }}", critical: true}
+  annotations: {wave: 2}
+executionIdentity: {enabled: false, image: {tag: latest}}
+zeebe:
+  pvcStorageClassName: "-"
+  podLabels: {tier: 1}
+  podAnnotations:
+    prometheus.io/scrape: false
+    build: 1798741234
+    vault: '{{- with secret "a/b" -}}{{ .Data.password }}{{- end }}'
+    escaped: '{{ `{{ .Data.user }}` }}'
+    vault.hashicorp.com/agent-inject: true
+    sidecar.istio.io/inject: true
+    linkerd.io/inject: enabled
+  service: {annotations: {external-dns.alpha.kubernetes.io/hostname: brokers.example}}
+  env:
+    - {name: PW, valueFrom: {secretKeyRef: {name: admin, key: password}}}
+    - {name: ZEEBE_BROKER_EXPORTERS_FILE_CLASSNAME, value: JsonLinesExporter}
+    - {name: ZEEBE_BROKER_DATA_BACKUP_SCHEDULE, value: "0 0 3 * * *"}
+  security:
+    initialization: {users: [{username: ada, password: "${PW}"}], defaultRoles: {admin: {users: [ada]}}}
+  topologySpreadConstraints:
+    - labelSelector: {matchLabels: {app.kubernetes.io/component: zeebe-broker, tier: "1"}}
+    - labelSelector: {matchLabels: {app: database}}
+zeebeGateway:
+  service:
+    type: LoadBalancer
+    loadBalancerIP: 192.0.2.1
+    loadBalancerSourceRanges: [192.0.2.0/24]
+    annotations:
+      external-dns.alpha.kubernetes.io/hostname: zeebe.example
+      service.beta.kubernetes.io/aws-load-balancer-internal: true
+"""
 STORE = "backup: {store: FILESYSTEM, filesystem: {existingClaim: backups}, continuous: true}\n"
 # Values, and parts of the one message that refuses them.
 REFUSED = {
@@ -123,6 +161,44 @@ REFUSED = {
     STORE + "drill: true\nrestore: {to: now}\norchestration: {security: {authentication: {method: basic}}}": [
         "another newest state",
         "no default user",
+    ],
+    """
+    global: {image: {tag: 1.10}}
+    fullnameOverride: 1st
+    executionIdentity: {enabled: true, image: {tag: latest}}
+    misspelt: {one: 1, more: {two: 2, three: 3}}
+    backup: {schedule: "0 * * * *", retention: {cleanupSchedule: daily}}
+    zeebe:
+      configuration: "camunda.data.exporters.audit.class-name: com.example.Audit"
+      env: [{name: ZEEBE_BROKER_EXPORTERS_HAZELCAST_CLASSNAME, value: io.zeebe.hazelcast.exporter.HazelcastExporter}]
+      security: {initialization: {users: [{username: ada, password: "${PW}"}]}}
+      envFrom: [{secretRef: {name: passwords}}]
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - labelSelector: {matchLabels: {app.kubernetes.io/name: camunda-platform}}
+    zeebeGateway:
+      affinity:
+        podAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - podAffinityTerm: {labelSelector: {matchLabels: {app: zeebe}}}
+      topologySpreadConstraints:
+        - labelSelector:
+            matchLabels: {app.kubernetes.io/instance: camunda}
+            matchExpressions: [{key: app.kubernetes.io/component, operator: In, values: [zeebe-gateway]}]
+    """: [
+        "global.image.tag: put it in quotes",
+        "beginning with a letter",
+        "- executionIdentity: set enabled to false",
+        "- misspelt: remove it",
+        "backup.schedule: expected",
+        "backup.retention.cleanupSchedule: expected",
+        "audit.class-name in application.yaml of zeebe: Java exporters do not run",
+        "HAZELCAST_CLASSNAME in zeebe.env: Java exporters do not run",
+        "set PW in zeebeGateway.env",
+        "zeebe.affinity: a selector",
+        "zeebeGateway.affinity: a selector",
+        "zeebeGateway.topologySpreadConstraints: a selector",
     ],
     "{backup: {stor: S3}, restore: {to: 10 minutes ago}, zeebe: {clusterSize: three}, drill: 'no'}": [
         "stor",
@@ -252,6 +328,75 @@ class Values(unittest.TestCase):
         self.assertEqual(list(namespace.all("persistentvolumeclaims")), claims)
         self.assertNotIn("data-orders-zeebe", json.dumps(namespace.all("jobs")))
 
+    def test_claims_of_any_zeebe_demand_new_keys(self) -> None:
+        namespace = Namespace("beside")
+        namespace.claim("data-camunda-zeebe-0", {"app": "zeebe", "app.kubernetes.io/name": "zeebe"})
+        namespace.claim("data-engine-0", {"app.kubernetes.io/component": "zeebe-broker"})
+        namespace.claim("data-postgresql-0")
+        namespace.claim("data-other-zeebe-0", {"app": "other-zeebe"})
+        self.assertIn("the claims data-camunda-zeebe-0, data-engine-0 are", namespace.refusal({}))
+        namespace.deploy({}, "unrelatedToZeebe=true")
+        namespace.deploy({})
+
+        refusal = namespace.refusal(
+            STORE, "global.zeebeClusterName=orders-zeebe", "drill=true", "restore.backupId=1", release="drill"
+        )
+        self.assertRegex(refusal, "belongs to the release orders.*another namespace")
+        self.assertNotRegex(refusal, "uninstall|delete")
+
+    def test_env_from_does_not_override_the_chart(self) -> None:
+        namespace = Namespace("sources")
+        namespace.create("configmaps", "more", data={"PARTITIONCOUNT": "8"})
+        namespace.secret("more", ZEEBE_BROKER_DATA_DIRECTORY="/tmp")
+        sources = [{"prefix": "CAMUNDA_CLUSTER_", "configMapRef": {"name": "more"}}, {"secretRef": {"name": "more"}}]
+        values = {"orchestration": {"envFrom": sources}}
+        refusal = namespace.refusal(values)
+        self.assertIn("CAMUNDA_CLUSTER_PARTITIONCOUNT in the ConfigMap more", refusal)
+        self.assertIn("ZEEBE_BROKER_DATA_DIRECTORY in the Secret more", refusal)
+        # The last source wins, also where the chart cannot read the others.
+        brokers = rendered(json.dumps(values))["StatefulSet/orders-zeebe"]
+        self.assertEqual(container(brokers)["envFrom"], [*sources, {"configMapRef": {"name": "orders-zeebe"}}])
+
+    def test_values_mean_what_they_do_in_camundas_chart(self) -> None:
+        objects = rendered(LOOSE + STORE, "--set=grafanaDashboard.enabled=true,grafanaDashboard.labels.board=1")
+        for name, one in objects.items():
+            for metadata in (one["metadata"], one.get("spec", {}).get("template", {}).get("metadata", {})):
+                texts = metadata.get("labels", {}) | metadata.get("annotations", {})
+                self.assertEqual([key for key, value in texts.items() if not isinstance(value, str)], [], name)
+            self.assertEqual(one["metadata"]["labels"]["release"], "orders")
+        brokers = objects["StatefulSet/orders-zeebe"]
+        expected = {
+            "prometheus.io/scrape": "false",
+            "build": "1798741234",
+            "vault": '{{- with secret "a/b" -}}{{ .Data.password }}{{- end }}',
+            "escaped": "{{ .Data.user }}",
+        }
+        self.assertLessEqual(expected.items(), brokers["spec"]["template"]["metadata"]["annotations"].items())
+        self.assertEqual(brokers["spec"]["volumeClaimTemplates"][0]["spec"]["storageClassName"], "")
+        self.assertEqual(container(brokers)["image"], "r.example.com/skep:1.10")
+        password = {"name": "PW", "valueFrom": {"secretKeyRef": {"name": "admin", "key": "password"}}}
+        self.assertIn(password, container(objects["Deployment/orders-zeebe-gateway"])["env"])
+
+    def test_restore_jobs_get_the_exact_id_and_no_proxy(self) -> None:
+        from_file = rendered(LOOSE + STORE + "restore: {backupId: 1798741234, podLabels: {own: 1}}")
+        for objects in (rendered(LOOSE + STORE, "--set=restore.backupId=1798741234"), from_file):
+            jobs = [objects[f"Job/orders-zeebe-restore-{node}"] for node in range(3)]
+            self.assertEqual(container(jobs[0])["args"][:2], ["restore", "--backupId=1798741234"])
+            self.assertEqual(len({tuple(container(job)["args"]) for job in jobs}), 1)
+        metadata = jobs[0]["spec"]["template"]["metadata"]
+        self.assertLessEqual({"sidecar.istio.io/inject": "false", "own": "1"}.items(), metadata["labels"].items())
+        expected = {
+            "sidecar.istio.io/inject": "false",
+            "linkerd.io/inject": "disabled",
+            "vault.hashicorp.com/agent-inject": "true",
+            "vault.hashicorp.com/agent-pre-populate-only": "true",
+        }
+        self.assertLessEqual(expected.items(), metadata["annotations"].items())
+
+    def test_chart_knows_the_exporters_of_the_program(self) -> None:
+        known = re.findall(r'"([\w.]+Exporter)"', (ROOT / "crates/config/src/exporters.rs").read_text())
+        self.assertEqual(set(yaml.safe_load((CHART / "files/camunda.yaml").read_text())["exporters"]), set(known))
+
     def test_openshift_gets_no_fixed_ids(self) -> None:
         values = STORE + "restore: {to: now}\nzeebe: {containerSecurityContext: {runAsUser: 1001}}"
         objects = rendered(values, "--api-versions=security.openshift.io/v1")
@@ -265,6 +410,8 @@ class Values(unittest.TestCase):
         omitted = rendered(values, *options).keys() - rendered(values, *options, "--set=drill=true").keys()
         expected = ["Ingress/orders-zeebe-gateway-grpc", "NetworkPolicy/orders-zeebe-site"]
         self.assertEqual(sorted(omitted), [*expected, "PrometheusRule/orders-zeebe", "Service/orders-zeebe-site"])
+        drill = rendered(LOOSE, "--set=drill=true")
+        self.assertNotRegex(json.dumps(drill), "(?i)load-?balancer|external-dns")
 
 
 def define(kind: str) -> None:

@@ -7,7 +7,7 @@ global:
   image:
     registry: ""
     repository: skep
-    # The chart's appVersion if empty.
+    # The chart's appVersion if empty. Quote a tag that looks like a number.
     tag: ""
     # Replaces the tag.
     digest: ""
@@ -71,9 +71,16 @@ restore:
   timeline: ""
   # One job prints what would be restored. It uses no broker's volume, and brokers keep running.
   dryRun: false
+  # Identifies this restore: its jobs fail on volumes that another one has filled. Random if empty.
+  # With a tool that only renders the chart, such as Argo CD, set a new text for each restore.
+  nonce: ""
+  # Override those of the jobs' pods, which are the brokers' without a service mesh's sidecar.
+  podLabels: {}
+  podAnnotations: {}
 
 # Runs beside production: the store is only read, and nothing is exported. Ingresses, the standby's
-# Service and alerting rules are left out, so production's values can be used.
+# Service and alerting rules are left out, and the clients' Service is a plain ClusterIP one, so
+# production's values can be used.
 drill: false
 
 standby:
@@ -89,6 +96,10 @@ standby:
 # BROKERS/PARTITIONS/REPLICAS, such as 5/3/3: confirms that `skep cluster scale` has brought the
 # cluster to these numbers. An upgrade that changes them or stops brokers is refused without it.
 scaledTo: ""
+
+# Confirms that this cluster does not replace the Zeebe whose claims are in the namespace, so that
+# it may repeat Zeebe's keys.
+unrelatedToZeebe: false
 
 # Admits only brokers and gateways to the internal port, whose requests carry no credentials.
 networkPolicy:
@@ -144,6 +155,7 @@ grafanaDashboard:
 #   logLevel: info
 #   # Any setting of docs/reference/configuration.md. Quote numbers of 16 digits or more.
 #   env: []
+#   # Does not override the chart's own settings.
 #   envFrom: []
 #   # The text of config/application.yaml.
 #   configuration: ""
@@ -176,6 +188,7 @@ grafanaDashboard:
 #     authorizations:
 #       enabled: null
 #     # Written to a ConfigMap, so give passwords as ${NAME}, and set NAME from a Secret in `env`.
+#     # Standalone gateways get that variable too, but not the brokers' envFrom.
 #     initialization: {}
 #   multitenancy:
 #     checks:
@@ -192,6 +205,7 @@ grafanaDashboard:
 #   pvcName: skep
 #   pvcSize: 32Gi
 #   pvcAccessModes: [ReadWriteOnce]
+#   # Empty for the default class, "-" for none.
 #   pvcStorageClassName: ""
 #   pvcAnnotations: {}
 #   pvcSelector: {}

@@ -18,6 +18,24 @@ aliases:
   - {from: 'global\.zeebePort', to: orchestration.service.grpcPort}
   - {from: 'global\.multitenancy\.enabled', to: orchestration.multitenancy.checks.enabled}
 
+# The labels of Zeebe's pods in Camunda's chart.
+labels:
+  app: [camunda-platform, zeebe, zeebe-gateway]
+  app.kubernetes.io/name: [camunda-platform, zeebe, zeebe-gateway, zeebe-cluster-helm]
+  app.kubernetes.io/part-of: [camunda-platform]
+  app.kubernetes.io/component: [zeebe, zeebe-broker, zeebe-gateway, orchestration]
+
+# The exporter classes with which a broker starts.
+exporters:
+  - JsonLinesExporter
+  - PostgresExporter
+  - WebhookExporter
+  - io.camunda.exporter.CamundaExporter
+  - io.camunda.exporter.rdbms.RdbmsExporter
+  - io.camunda.zeebe.exporter.ElasticsearchExporter
+  - io.camunda.zeebe.exporter.opensearch.OpensearchExporter
+  - io.zeebe.exporters.kafka.KafkaExporter
+
 # The first rule that matches applies. With `unused`, any value is accepted, and the release's notes
 # say why it has no effect. With `advice`, the value must be empty, switched off, or among `accept`.
 rules:
@@ -90,7 +108,7 @@ rules:
     advice: remove it, and run a standby in the second region (docs/guides/standby.md)
   - path: 'orchestration\.(hub|exporters\.appIntegrations)'
     unused: Skep has no such component
-  - path: 'operate|tasklist|optimize|console|camundaHub|identity[A-Za-z]*|webModeler[A-Za-z]*|postgresql|elasticsearch'
+  - path: 'operate|tasklist|optimize|console|camundaHub|identity[A-Za-z]*|executionIdentity|webModeler[A-Za-z]*|postgresql|elasticsearch'
     advice: set enabled to false, or remove the section; the chart installs only Skep, with its web console
   - path: connectors
     advice: set enabled to false, and deploy the connector runtime yourself (docs/guides/connectors.md)

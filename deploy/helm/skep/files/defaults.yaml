@@ -27,6 +27,7 @@ orchestration:
   logLevel: info
   # Any setting of docs/reference/configuration.md. Quote numbers of 16 digits or more.
   env: []
+  # Does not override the chart's own settings.
   envFrom: []
   # The text of config/application.yaml.
   configuration: ""
@@ -59,6 +60,7 @@ orchestration:
     authorizations:
       enabled: null
     # Written to a ConfigMap, so give passwords as ${NAME}, and set NAME from a Secret in `env`.
+    # Standalone gateways get that variable too, but not the brokers' envFrom.
     initialization: {}
   multitenancy:
     checks:
@@ -75,6 +77,7 @@ orchestration:
   pvcName: skep
   pvcSize: 32Gi
   pvcAccessModes: [ReadWriteOnce]
+  # Empty for the default class, "-" for none.
   pvcStorageClassName: ""
   pvcAnnotations: {}
   pvcSelector: {}

@@ -3,10 +3,13 @@
 {{- $s := .skep }}{{ $b := $s.brokers }}{{ $g := $s.gateways }}{{ $v := .Values -}}
 {{- $problems := list -}}
 {{- if not (regexMatch "^[a-z]([-a-z0-9]{0,43}[a-z0-9])?$" $s.name) -}}
-  {{- $problems = append $problems (printf "%q cannot name the objects: set fullnameOverride to at most 45 lower-case letters, digits and dashes" $s.name) -}}
+  {{- $problems = append $problems (printf "%q cannot name the objects: set fullnameOverride to at most 45 lower-case letters, digits and dashes, beginning with a letter and not ending with a dash" $s.name) -}}
 {{- end -}}
 {{- if or (regexMatch "^8\\.[0-9]" (toString $v.global.image.tag)) (hasPrefix "camunda/" $v.global.image.repository) -}}
   {{- $problems = append $problems "global.image names Camunda's image or version: name Skep's" -}}
+{{- end -}}
+{{- if kindIs "float64" $v.global.image.tag -}}
+  {{- $problems = append $problems "global.image.tag: put it in quotes, since YAML reads a tag such as 1.10 as the number 1.1" -}}
 {{- end -}}
 {{- if gt $b.replicationFactor $b.clusterSize -}}
   {{- $problems = append $problems (printf "%s.replicationFactor is %d: it cannot exceed clusterSize, %d" $b.section $b.replicationFactor $b.clusterSize) -}}
@@ -30,7 +33,58 @@
 {{- range $problems }}{{ include "skep.refuse" (list $ .) }}{{ end -}}
 {{- include "skep.checkBackups" . -}}
 {{- include "skep.checkSecurity" . -}}
-{{- range $s.roles }}{{ include "skep.checkRole" (list $ .) }}{{ end -}}
+{{- range $s.roles }}{{ include "skep.checkRole" (list $ .) }}{{ include "skep.checkPlacement" (list $ .) }}{{ end -}}
+{{- include "skep.checkSettings" . -}}
+{{- end -}}
+
+{{/* Refuses settings with which a broker would exit. References are left to the broker. */}}
+{{- define "skep.checkSettings" -}}
+{{- $s := .skep }}{{ $backup := .Values.backup -}}
+{{- $settings := deepCopy $s.brokers.own -}}
+{{- range $path, $value := dict "backup.schedule" $backup.schedule "backup.retention.cleanupSchedule" $backup.retention.cleanupSchedule -}}
+  {{- with $value }}{{ $_ := set $settings (include "skep.squash" (print "zeebebrokerdata" $path)) (dict "where" $path "value" .) }}{{ end -}}
+{{- end -}}
+{{- range $key, $one := $settings -}}
+  {{- $value := trim $one.value -}}
+  {{- if or (eq $value "(a reference)") (regexMatch `\$[({]` $value) -}}
+  {{- else if and (regexMatch "^(zeebebroker|camundadata)exporters.+classname$" $key) (not (regexMatch `(?i)[._]args[._]` $one.where)) -}}
+    {{- if not (has $value $s.camunda.exporters) -}}
+      {{- include "skep.refuse" (list $ (printf "%s: Java exporters do not run. Remove this one, or name a class of docs/guides/exporters.md" $one.where)) -}}
+    {{- end -}}
+  {{- else if regexMatch "^(zeebebrokerdata|camundadataprimarystorage)backup(retentioncleanup)?schedule$" $key -}}
+    {{- if not (regexMatch `(?i)^(|none|[@p+0-9]\S*|\S+(\s+\S+){5})$` $value) -}}
+      {{- include "skep.refuse" (list $ (printf "%s: expected an interval such as PT1H, or a cron expression of six fields, beginning with the second, such as '0 0 3 * * *'" $one.where)) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* (root, role): a selector that is meant for Zeebe's pods, and misses Skep's, would spread nothing. */}}
+{{- define "skep.checkPlacement" -}}
+{{- $root := first . }}{{ $role := last . }}{{ $s := $root.skep -}}
+{{- $terms := list -}}
+{{- range pick $role.affinity "podAffinity" "podAntiAffinity" -}}
+  {{- range . }}{{ range . }}{{ $terms = append $terms (.podAffinityTerm | default .) }}{{ end }}{{ end -}}
+{{- end -}}
+{{- range $path, $terms := dict "affinity" $terms "topologySpreadConstraints" $role.topologySpreadConstraints -}}
+  {{- range $terms -}}
+    {{- $selector := .labelSelector | default dict }}{{ $wanted := list -}}
+    {{- range $key, $value := $selector.matchLabels }}{{ $wanted = append $wanted (dict "key" $key "values" (list $value)) }}{{ end -}}
+    {{- range $selector.matchExpressions }}{{ if eq .operator "In" }}{{ $wanted = append $wanted . }}{{ end }}{{ end -}}
+    {{- $ofCamunda := false }}{{ $matches := false -}}
+    {{- range $one := $wanted -}}
+      {{- range get $s.camunda.labels $one.key | default list }}{{ $ofCamunda = or $ofCamunda (has . $one.values) }}{{ end -}}
+    {{- end -}}
+    {{- range list $s.brokers $s.gateways -}}
+      {{- $labels := merge (include "skep.labels" (list $root .name .component) | fromYaml) .podLabels }}{{ $all := true -}}
+      {{- range $wanted }}{{ $all = and $all (has (get $labels .key) (toStrings .values)) }}{{ end -}}
+      {{- $matches = or $matches $all -}}
+    {{- end -}}
+    {{- if and $ofCamunda (not $matches) -}}
+      {{- include "skep.refuse" (list $root (printf "%s.%s: a selector names Camunda's labels, and matches none of Skep's pods. Select `app: %s` for brokers or `app: %s` for gateways, or remove it" $role.section $path $s.brokers.name $s.gateways.name)) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
 {{- end -}}
 
 {{- define "skep.checkBackups" -}}
@@ -47,7 +101,7 @@
 {{- if and (eq $backup.store "AZURE") (eq (empty $backup.azure.endpoint) (empty $backup.azure.existingSecret)) -}}
   {{- $problems = append $problems "backup.azure: set either endpoint or existingSecret" -}}
 {{- end -}}
-{{- /* The chart cannot see into envFrom, so the broker judges those. */ -}}
+{{- /* The chart cannot always see into envFrom, so the broker judges those. */ -}}
 {{- if not (or $backup.store $b.envFrom (pick $b.own "zeebebrokerdatabackupstore" "camundadataprimarystoragebackupstore")) -}}
   {{- range $name, $value := dict "backup.continuous" $backup.continuous "backup.schedule" $backup.schedule "backup.retention" $backup.retention "backup.encryption" $backup.encryption.existingSecret "restore" $s.restorePoint "standby.enabled" $v.standby.enabled -}}
     {{- if $value }}{{ $problems = append $problems (printf "%s needs a backup store: set backup.store" $name) }}{{ end -}}
@@ -187,17 +241,39 @@ Refuses changes that would endanger what is in the namespace. `lookup` finds not
 {{- $s := .skep }}{{ $b := $s.brokers }}{{ $v := .Values }}{{ $namespace := .Release.Namespace -}}
 {{- $problems := list -}}
 {{- $set := lookup "apps/v1" "StatefulSet" $namespace $s.name -}}
-{{- $before := (lookup "v1" "ConfigMap" $namespace $s.name).data | default dict -}}
+{{- $settings := lookup "v1" "ConfigMap" $namespace $s.name -}}
+{{- $before := $settings.data | default dict -}}
 {{- $pods := dig "spec" "replicas" 0 $set | int -}}
-{{- $claims := list -}}
-{{- range (lookup "v1" "PersistentVolumeClaim" $namespace "").items }}{{ $claims = append $claims .metadata.name }}{{ end -}}
+{{- $claims := list }}{{ $used := list }}{{ $ofZeebe := list -}}
+{{- range (lookup "v1" "PersistentVolumeClaim" $namespace "").items -}}
+  {{- $name := .metadata.name }}{{ $labels := .metadata.labels | default dict -}}
+  {{- $claims = append $claims $name -}}
+  {{- /* Skep's claims have the label `app` of their StatefulSet; those that a user provides do not. */ -}}
+  {{- $ofSkep := and $labels.app (has (get $labels "app.kubernetes.io/name") (list "" "skep")) (regexMatch (printf "-%s-[0-9]+$" (regexQuoteMeta (toString $labels.app))) $name) -}}
+  {{- if regexMatch (printf "^%s-%s-[0-9]+$" $b.pvcName $s.name) $name -}}
+    {{- if $ofSkep }}{{ $used = append $used $name }}{{ end -}}
+  {{- else if eq $name (printf "data-%s-0" $s.name) -}}
+    {{- $ofZeebe = append $ofZeebe $name -}}
+  {{- else if and (not $ofSkep) (or (regexMatch "^data-(.*-)?zeebe-[0-9]+$" $name) (eq (get $labels "app.kubernetes.io/component") "zeebe-broker")) -}}
+    {{- $ofZeebe = append $ofZeebe $name -}}
+  {{- end -}}
+{{- end -}}
 {{- $_ := set $s "claims" $claims -}}
+{{- $existing := $set | default $settings -}}
+{{- $owner := dig "metadata" "annotations" "meta.helm.sh/release-name" (dig "metadata" "labels" "app.kubernetes.io/instance" "" $existing) $existing -}}
 
-{{- if and $set (ne (dig "spec" "selector" "matchLabels" "app" "" $set) $s.name) -}}
+{{- /* All other advice is about this release's own objects, and would destroy another's. */ -}}
+{{- if and $existing (ne $owner .Release.Name) -}}
+  {{- $whose := ternary "something else" (print "the release " $owner) (empty $owner) -}}
+  {{- $problems = append $problems (printf "the %s %s belongs to %s. Install into another namespace, or give this release's objects another name with fullnameOverride" $existing.kind $s.name $whose) -}}
+{{- else if and $set (ne (dig "spec" "selector" "matchLabels" "app" "" $set) $s.name) -}}
   {{- $problems = append $problems (printf "the StatefulSet %s is not Skep's, and Skep cannot run on Zeebe's volumes. Follow docs/guides/from-zeebe.md, and install a release of another name, or `helm uninstall` this one first; its volumes stay" $s.name) -}}
 {{- else -}}
-  {{- if and (has (printf "data-%s-0" $s.name) $claims) (not (has (printf "%s-%s-0" $b.pvcName $s.name) $claims)) (not (or $before $s.restorePoint $v.standby.enabled $b.own.zeebebrokerdatakeysabove)) -}}
-    {{- $problems = append $problems (printf "the claim data-%s-0 is from an earlier cluster, whose clients would reach an empty one that repeats its keys. Restore its import with restore.backupId, or set ZEEBE_BROKER_DATA_KEYSABOVE in %s.env (docs/guides/from-zeebe.md), or delete the claims. If they hold Skep's data, set %s.pvcName to data" $s.name $b.section $b.section) -}}
+  {{- if and $ofZeebe (not (has (printf "%s-%s-0" $b.pvcName $s.name) $claims)) (not (or $before $s.restorePoint $v.standby.enabled $v.unrelatedToZeebe $b.own.zeebebrokerdatakeysabove)) -}}
+    {{- $problems = append $problems (printf "the claims %s are from another cluster, whose clients would reach an empty one that repeats its keys. Restore its import with restore.backupId, or set ZEEBE_BROKER_DATA_KEYSABOVE in %s.env (docs/guides/from-zeebe.md). If this cluster does not replace it, set unrelatedToZeebe to true%s" (join ", " $ofZeebe) $b.section (ternary (printf ". If they hold Skep's data, set %s.pvcName to data" $b.section) "" (has (printf "data-%s-0" $s.name) $ofZeebe))) -}}
+  {{- end -}}
+  {{- if and $s.restoring $used (eq $pods 0) (not $s.begunRestore) -}}
+    {{- $problems = append $problems (printf "the claims %s may hold an earlier cluster's data, which a restore never replaces. Install into another namespace or with another fullnameOverride, or delete them if nobody needs that data" (join ", " $used)) -}}
   {{- end -}}
   {{- if and $set (ne (dig "metadata" "annotations" "checksum/claims" "" $set) (include "skep.claimsChecksum" .)) -}}
     {{- $problems = append $problems (printf "Kubernetes cannot change the volumes of a StatefulSet. For a larger pvcSize, resize each claim, run `kubectl delete statefulset %s --cascade=orphan`, and upgrade again. For other changes of pvc values or persistenceType, restore a backup into a new release" $s.name) -}}

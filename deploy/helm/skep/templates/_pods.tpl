@@ -32,7 +32,7 @@ metadata:
 {{- $b := .skep.brokers -}}
 accessModes: {{ toJson $b.pvcAccessModes }}
 {{- with $b.pvcStorageClassName }}
-storageClassName: {{ quote . }}
+storageClassName: {{ ternary "" . (eq . "-") | quote }}
 {{- end }}
 {{- with $b.pvcSelector }}
 selector: {{- toYaml . | nindent 2 }}
@@ -59,6 +59,25 @@ resources:
 {{- end -}}
 labels: {{- merge (include "skep.labels" (list $root $role.name $role.component) | fromYaml) $role.podLabels | toYaml | nindent 2 }}
 annotations: {{- merge dict $role.podAnnotations $annotations | toYaml | nindent 2 }}
+{{- end -}}
+
+{{/*
+(root, app, component): the metadata of a restore job's pod. It has the brokers' labels and
+annotations, which may give access to the store, but an injected sidecar would keep it from ending.
+*/}}
+{{- define "skep.jobMetadata" -}}
+{{- $root := first . }}{{ $b := $root.skep.brokers }}{{ $restore := $root.Values.restore -}}
+{{- /* These two meshes also inject into whole namespaces. */ -}}
+{{- $labels := merge (dict "sidecar.istio.io/inject" "false") $b.podLabels -}}
+{{- $annotations := merge (dict "linkerd.io/inject" "disabled") $b.podAnnotations -}}
+{{- range $map := list $labels $annotations -}}
+  {{- range $key, $off := dict "sidecar.istio.io/inject" "false" "consul.hashicorp.com/connect-inject" "false" "kuma.io/sidecar-injection" "disabled" "dapr.io/enabled" "false" -}}
+    {{- if hasKey $map $key }}{{ $_ := set $map $key $off }}{{ end -}}
+  {{- end -}}
+{{- end -}}
+{{- if hasKey $annotations "vault.hashicorp.com/agent-inject" }}{{ $_ := set $annotations "vault.hashicorp.com/agent-pre-populate-only" "true" }}{{ end -}}
+labels: {{- merge (include "skep.labels" . | fromYaml) $restore.podLabels $labels | toYaml | nindent 2 }}
+annotations: {{- merge dict $restore.podAnnotations $annotations | toYaml | nindent 2 }}
 {{- end -}}
 
 {{/*
@@ -129,11 +148,12 @@ volumes:
 {{- $root := .root }}{{ $role := .role }}{{ $s := $root.skep }}{{ $v := $root.Values }}{{ $image := $v.global.image -}}
 {{- $isBroker := eq $role.kind "broker" }}{{ $authentication := $s.brokers.security.authentication -}}
 {{- $version := ternary (printf ":%v" ($image.tag | default $root.Chart.AppVersion | toString | replace "+" "_")) (printf "@%s" $image.digest) (empty $image.digest) -}}
-image: {{ list $image.registry $image.repository | compact | join "/" }}{{ $version }}
+image: {{ list (trimSuffix "/" $image.registry) $image.repository | compact | join "/" }}{{ $version }}
 imagePullPolicy: {{ $image.pullPolicy }}
 envFrom:
-  - configMapRef: {name: {{ $s.name }}}
   {{- with $role.envFrom }}{{ toYaml . | nindent 2 }}{{ end }}
+  {{- /* The last source wins. */}}
+  - configMapRef: {name: {{ $s.name }}}
 env:
   {{- /* Camunda's chart defines these, and values written for it may refer to them. */}}
   {{- $texts := list $role.env $role.files | toJson }}

@@ -75,5 +75,26 @@
   {{- range $s.roles }}{{ $_ := set .files "chart-security.yaml" (dict "camunda" (dict "security" $security) | toYaml) -}}
     {{- $_ := set . "imports" (append .imports "file:/usr/local/skep/config/chart-security.yaml") -}}
   {{- end -}}
+  {{- include "skep.providePlaceholders" . -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Brokers and gateways read the same security settings, so both need the variables of their placeholders. */}}
+{{- define "skep.providePlaceholders" -}}
+{{- $s := .skep -}}
+{{- range $placeholder := regexFindAll `\$\{\w+[:}]` (toJson $s.security) -1 | uniq -}}
+  {{- $name := regexFind `\w+` $placeholder }}{{ $key := include "skep.squash" $name -}}
+  {{- range $role := $s.roles -}}
+    {{- $found := hasKey $role.own $key -}}
+    {{- range $s.brokers.env -}}
+      {{- /* $(OTHER) would refer to a variable that only the brokers have. */ -}}
+      {{- if and (not $found) (eq .name $name) (not (contains "$(" (.value | default ""))) -}}
+        {{- $_ := set $role "env" (append $role.env .) }}{{ $found = true -}}
+      {{- end -}}
+    {{- end -}}
+    {{- if not (or $found $role.envFrom $role.own.springconfigimport (hasSuffix ":" $placeholder) (hasPrefix "K8S_" $name)) -}}
+      {{- include "skep.refuse" (list $ (printf "%s.security refers to ${%s}: set %s in %s.env or envFrom" $s.brokers.section $name $name $role.section)) -}}
+    {{- end -}}
+  {{- end -}}
 {{- end -}}
 {{- end -}}

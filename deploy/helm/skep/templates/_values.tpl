@@ -10,11 +10,14 @@ Rendering fails with all problems at once.
   {{- $tree := .Files.Get "files/defaults.yaml" | fromYaml -}}
   {{- $shared := pick $tree.orchestration "logLevel" "env" "envFrom" "configuration" "extraConfiguration" "serviceAccount" "podDisruptionBudget" "podSecurityContext" "containerSecurityContext" "startupProbe" "readinessProbe" "livenessProbe" "podLabels" "podAnnotations" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "dnsPolicy" "dnsConfig" "extraVolumes" "extraVolumeMounts" "initContainers" "sidecars" -}}
   {{- range $key, $value := deepCopy $shared }}{{ $_ := set $tree.zeebeGateway $key $value }}{{ end -}}
-  {{- $s := dict "tree" $tree "global" $tree.global "brokers" $tree.orchestration "gateways" $tree.zeebeGateway "camunda" (.Files.Get "files/camunda.yaml" | fromYaml) "given" dict "problems" list "unused" list -}}
+  {{- $s := dict "tree" $tree "global" $tree.global "brokers" $tree.orchestration "gateways" $tree.zeebeGateway "camunda" (.Files.Get "files/camunda.yaml" | fromYaml) "given" dict "problems" list "unused" list "unknown" list -}}
   {{- $_ := set . "skep" $s -}}
-  {{- $own := omit .Values "global" "fullnameOverride" "management" "backup" "restore" "drill" "standby" "scaledTo" "networkPolicy" "prometheusServiceMonitor" "prometheusRule" "grafanaDashboard" -}}
+  {{- $own := omit .Values "global" "fullnameOverride" "management" "backup" "restore" "drill" "standby" "scaledTo" "unrelatedToZeebe" "networkPolicy" "prometheusServiceMonitor" "prometheusRule" "grafanaDashboard" -}}
   {{- range $key, $value := set $own "global" (omit .Values.global "image") -}}
     {{- include "skep.read" (list $ $key $value) -}}
+  {{- end -}}
+  {{- range $s.unknown -}}
+    {{- include "skep.refuse" (list $ (printf "%s: remove it, or correct its name; `helm show values` lists the values" .)) -}}
   {{- end -}}
   {{- include "skep.derive" . -}}
   {{- include "skep.settings" . -}}
@@ -81,7 +84,12 @@ Rendering fails with all problems at once.
 {{- if $rule -}}
   {{- include "skep.judge" (list $root $path $rule $value) -}}
 {{- else if and (kindIs "map" $value) (or $section (not $known)) -}}
+  {{- $unknown := $s.unknown }}{{ $others := add (len $s.given) (len $s.problems) (len $s.unused) -}}
   {{- range $child, $inner := $value }}{{ include "skep.read" (list $root (printf "%s.%s" $path $child) $inner) }}{{ end -}}
+  {{- /* A section of which nothing is known gets one line. */ -}}
+  {{- if and (not $known) (gt (len $s.unknown) (add1 (len $unknown))) (eq $others (add (len $s.given) (len $s.problems) (len $s.unused))) -}}
+    {{- $_ := set $s "unknown" (append $unknown $path) -}}
+  {{- end -}}
 {{- else if kindIs "invalid" $value -}}
   {{- if and $known $whole }}{{ $_ := set $parent $key dict }}{{ end -}}
 {{- else if and (not $known) (empty $value) (or (kindIs "string" $value) (kindIs "slice" $value)) -}}
@@ -89,7 +97,7 @@ Rendering fails with all problems at once.
 {{- else if not $known -}}
   {{- /* A subchart also receives the global values of its parent. */ -}}
   {{- if not (and (hasPrefix "global." $path) (contains "/charts/" $root.Template.BasePath)) -}}
-    {{- include "skep.refuse" (list $root (printf "%s: remove it, or correct its name; `helm show values` lists the values" $path)) -}}
+    {{- $_ := set $s "unknown" (append $s.unknown $path) -}}
   {{- else -}}
     {{- $_ := set $s "unused" (append $s.unused (printf "%s: not a value of this chart" $path)) -}}
   {{- end -}}
@@ -128,6 +136,13 @@ Rendering fails with all problems at once.
 {{- $s := .skep }}{{ $b := $s.brokers }}{{ $g := $s.gateways }}{{ $v := .Values -}}
 {{- $_ := set $s "clusterName" (tpl $s.global.zeebeClusterName .) -}}
 {{- $_ := set $s "name" ($v.fullnameOverride | default $s.clusterName) -}}
+{{- range list $s.tree (pick $v "restore" "standby" "prometheusServiceMonitor" "prometheusRule" "grafanaDashboard") -}}
+  {{- include "skep.deriveMetadata" (list $ .) -}}
+{{- end -}}
+{{- /* A drill must not claim production's address. */ -}}
+{{- if $v.drill -}}
+  {{- range $key, $value := dict "type" "ClusterIP" "annotations" dict "loadBalancerIP" "" "loadBalancerSourceRanges" list }}{{ $_ := set $b.service $key $value }}{{ end -}}
+{{- end -}}
 {{- /* Messages use the section that the user has. */ -}}
 {{- $_ := set $b "section" (ternary "zeebe" "orchestration" (hasKey $v "zeebe")) -}}
 {{- $_ := set $g "section" (ternary "zeebe-gateway" "zeebeGateway" (hasKey $v "zeebe-gateway")) -}}
@@ -163,14 +178,47 @@ Rendering fails with all problems at once.
 {{- end -}}
 {{- $_ := set $s "restorePoint" $point -}}
 {{- $_ := set $s "restoring" (and (not (empty $point)) (not $v.restore.dryRun)) -}}
+{{- /*
+A job succeeds on a filled volume only if that has its nonce. The nonce lasts until the upgrade that
+starts the brokers, so jobs can be repeated, but fail on the volumes of any other restore.
+*/ -}}
+{{- if $s.restoring -}}
+  {{- $_ := set $s "begunRestore" (dig "metadata" "annotations" "restore-nonce" "" (lookup "v1" "ConfigMap" .Release.Namespace $s.name)) -}}
+  {{- $_ := set $s "nonce" ($v.restore.nonce | default $s.begunRestore | default (randAlphaNum 16)) -}}
+{{- end -}}
 {{- $_ := set $s "pods" (ternary 0 (add $b.clusterSize $b.spareBrokers | int) $s.restoring) -}}
 
 {{- range list $b $g }}{{ include "skep.deriveRole" (list $ .) }}{{ end -}}
 {{- end -}}
 
 {{/*
+(root, section): turns all labels and annotations below it into expanded texts, as Kubernetes needs
+them. A drill loses those that would publish it under production's host names.
+*/}}
+{{- define "skep.deriveMetadata" -}}
+{{- $root := first . -}}
+{{- range $name, $map := last . -}}
+  {{- if not (kindIs "map" $map) -}}
+  {{- else if regexMatch "([lL]abels|[aA]nnotations|nodeSelector)$" $name -}}
+    {{- range $key, $value := $map -}}
+      {{- if or (kindIs "invalid" $value) (and $root.Values.drill (hasPrefix "external-dns." $key)) -}}
+        {{- $_ := unset $map $key -}}
+      {{- else if or (kindIs "map" $value) (kindIs "slice" $value) -}}
+        {{- include "skep.refuse" (list $root (printf "%s in %s: expected a text; put it in quotes" $key $name)) -}}
+      {{- else -}}
+        {{- $text := include "skep.text" (list $root (printf "%s in %s" $key $name) $value) -}}
+        {{- $_ := set $map $key (include "skep.expand" (list $root $text) | fromJson).value -}}
+      {{- end -}}
+    {{- end -}}
+  {{- else -}}
+    {{- include "skep.deriveMetadata" (list $root $map) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
 (root, role): expands templates as Camunda's chart does, and collects the role's files, and in `own`
-the settings that its env and its files make.
+the settings that its files, envFrom and env make.
 */}}
 {{- define "skep.deriveRole" -}}
 {{- $root := first . }}{{ $role := last . }}{{ $s := $root.skep -}}
@@ -183,7 +231,7 @@ the settings that its env and its files make.
   {{- $env = append $env $one -}}
 {{- end -}}
 {{- $_ := set $role "env" $env -}}
-{{- range $key := list "env" "initContainers" "podAnnotations" "podLabels" -}}
+{{- range $key := list "env" "initContainers" -}}
   {{- $_ := set $role $key (include "skep.expand" (list $root (get $role $key)) | fromJson).value -}}
 {{- end -}}
 
@@ -205,13 +253,27 @@ the settings that its env and its files make.
     {{- end -}}
   {{- end -}}
 {{- end -}}
+{{- range $source := $role.envFrom -}}
+  {{- range $field, $kind := dict "configMapRef" "ConfigMap" "secretRef" "Secret" -}}
+    {{- with $name := dig $field "name" "" $source -}}
+      {{- range $key, $value := (lookup "v1" $kind $root.Release.Namespace $name).data -}}
+        {{- $text := ternary (b64dec $value) $value (eq $kind "Secret") | trim -}}
+        {{- include "skep.flatten" (list $root $own (printf "the %s %s" $kind $name) (print ($source.prefix | default "") $key) $text) -}}
+      {{- end -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
 {{- range $role.env -}}
   {{- include "skep.flatten" (list $root $own (printf "%s.env" $role.section) .name (ternary .value "(a reference)" (hasKey . "value"))) -}}
 {{- end -}}
 {{- include "skep.merge" (list $role (dict "files" $files "imports" $imports "own" $own)) -}}
 {{- end -}}
 
-{{/* (root, value): expands the templates in all texts, and gives JSON with the key `value`. */}}
+{{/*
+(root, value): expands Helm's templates in all texts, and gives JSON with the key `value`. Other
+tools, such as Vault, have the same syntax. A text is Helm's if it uses Helm's objects or functions,
+or begins with a literal, as an escaped template does.
+*/}}
 {{- define "skep.expand" -}}
 {{- $root := first . }}{{ $value := last . }}{{ $result := $value -}}
 {{- if contains "{{" (toJson $value) -}}
@@ -221,7 +283,9 @@ the settings that its env and its files make.
   {{- else if kindIs "slice" $value -}}
     {{- $result = list -}}
     {{- range $value }}{{ $result = append $result (include "skep.expand" (list $root .) | fromJson).value }}{{ end -}}
-  {{- else -}}
+  {{- else if or
+    (regexMatch `\{\{([^}]*[^\w}])?(\.(Release|Values|Chart|Capabilities|Template|Files)|include|rand[A-Z]\w+|uuidv4)\b` $value)
+    (regexMatch "^\\{\\{-?\\s*((printf?\\s+)?[\"`]|now\\b)" (regexFind `\{\{.*` $value)) -}}
     {{- $result = tpl $value $root -}}
   {{- end -}}
 {{- end -}}

@@ -1,7 +1,7 @@
 {{- include "skep.load" . -}}
 {{- $s := .skep }}{{ $b := $s.brokers }}{{ $dry := .Values.restore.dryRun -}}
 {{- $app := printf (ternary "%s-restore-check" "%s-restore" $dry) $s.name -}}
-{{- /* A job cannot be changed, so each revision has its own. Repeating a restore changes nothing. */ -}}
+{{- /* A job cannot be changed, so each revision has its own. With the same nonce, a repetition changes nothing. */ -}}
 {{- $revision := ternary "" (printf "-r%d" .Release.Revision) (le (int .Release.Revision) 1) -}}
 {{- if $s.restorePoint }}
 {{- range $node := until (ternary 1 $b.clusterSize $dry) }}
@@ -23,11 +23,7 @@ kind: Job
 spec:
   backoffLimit: {{ ternary 0 3 $dry }}
   template:
-    metadata:
-      labels: {{- merge (include "skep.labels" (list $ $app $component) | fromYaml) $b.podLabels | toYaml | nindent 8 }}
-      {{- with $b.podAnnotations }}
-      annotations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+    metadata: {{- include "skep.jobMetadata" (list $ $app $component) | nindent 6 }}
     spec:
       restartPolicy: Never
       {{- if $dry }}
@@ -39,7 +35,7 @@ spec:
       {{- end }}
       containers:
         - name: restore
-          args: [restore, {{ if $dry }}--dry-run, {{ end }}{{ range $index, $one := $s.restorePoint }}{{ if $index }}, {{ end }}{{ quote $one }}{{ end }}]
+          args: [restore, {{ if $dry }}--dry-run, {{ end }}{{ range $index, $one := $s.restorePoint }}{{ if $index }}, {{ end }}{{ quote $one }}{{ end }}{{ if not $dry }}, {{ print "--nonce=" $s.nonce (ternary "-drill" "" $.Values.drill) | quote }}{{ end }}]
           {{- $env := list (dict "name" "ZEEBE_BROKER_CLUSTER_NODEID" "value" (toString $node)) }}
           {{- include "skep.container" (dict "root" $ "role" $b "env" $env "job" true) | nindent 10 }}
 {{- end }}
