@@ -126,6 +126,8 @@ def render(*settings: str) -> dict[str, str]:
     output = subprocess.run(command, input=json.dumps(PLAIN), stdout=subprocess.PIPE, text=True, check=True).stdout
     # The kustomization or the command line chooses the namespace.
     output = output.replace("\n  namespace: skep\n", "\n")
+    # Unlike in the chart, the Secrets override the ConfigMap: existing installations may rely on that.
+    output = re.sub(r"(envFrom:\n)((?:.*\n)*?)( *- configMapRef: \{name: skep\}\n)", r"\1\3\2", output)
     documents: dict[str, list[str]] = {}
     for document in re.split(r"^---\n", output, flags=re.MULTILINE)[1:]:
         source, text = document.split("\n", 1)

@@ -93,12 +93,12 @@ spec:
           image: skep:0.2.0
           imagePullPolicy: IfNotPresent
           envFrom:
+            - configMapRef: {name: skep}
             - secretRef:
                 name: skep-s3
             - secretRef:
                 name: skep-clients
                 optional: true
-            - configMapRef: {name: skep}
           env:
             - name: POD_NAME
               valueFrom:

@@ -83,10 +83,10 @@ spec:
           image: skep:0.2.0
           imagePullPolicy: IfNotPresent
           envFrom:
+            - configMapRef: {name: skep}
             - secretRef:
                 name: skep-clients
                 optional: true
-            - configMapRef: {name: skep}
           env:
             - name: ZEEBE_GATEWAY_CLUSTER_INITIALCONTACTPOINTS
               value: skep-0.skep:26502,skep-1.skep:26502,skep-2.skep:26502

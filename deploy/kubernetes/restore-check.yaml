@@ -45,12 +45,12 @@ spec:
           image: skep:0.2.0
           imagePullPolicy: IfNotPresent
           envFrom:
+            - configMapRef: {name: skep}
             - secretRef:
                 name: skep-s3
             - secretRef:
                 name: skep-clients
                 optional: true
-            - configMapRef: {name: skep}
           env:
             - name: ZEEBE_BROKER_CLUSTER_NODEID
               value: "0"

@@ -13,6 +13,13 @@ class Manifests(unittest.TestCase):
     def test_generated_files_are_current(self) -> None:
         run([sys.executable, "-B", ROOT / "tools/manifests.py", "--check"])
 
+    def test_secrets_override_the_config_map(self) -> None:
+        for name in ("brokers", "gateway", "restore", "restore-check"):
+            documents = yaml.safe_load_all((ROOT / f"deploy/kubernetes/{name}.yaml").read_text())
+            pods = [one["spec"]["template"]["spec"] for one in documents if "template" in one["spec"]]
+            firsts = {next(iter(pod["containers"][0]["envFrom"][0])) for pod in pods}
+            self.assertEqual(firsts, {"configMapRef"}, name)
+
     def test_chart_has_the_version_of_the_program(self) -> None:
         version = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
         chart = yaml.safe_load((CHART / "Chart.yaml").read_text())

@@ -108,11 +108,13 @@ fn imported_instances_are_found_and_end_by_their_old_keys() {
 
     let import = ["import", "zeebe", directory, "--skip-refused"];
     let said = place.skep(&import);
-    assert!(said.contains("skep restore --backupId=1"), "{said}");
+    let id = said
+        .split_whitespace()
+        .find(|word| word.starts_with("--backupId="));
     assert_eq!(place.fails(&import).0, REFUSED, "the store is in use");
     assert!(contents_below(Path::new(directory)) == before);
 
-    place.skep(&["restore", "--backupId=1"]);
+    place.skep(&["restore", id.unwrap()]);
     let broker = place.start();
     await_instance(port, source.working, "ACTIVE");
     await_instance(port, source.waiting, "ACTIVE");

@@ -67,14 +67,10 @@ impl Destination {
         {
             return Err(in_use(format!("already has backup {}", backup.backup_id)));
         }
-        // An interrupted import has left an incomplete backup.
-        let next = recorded
-            .backups
-            .iter()
-            .map(|it| it.backup_id.0)
-            .max()
-            .unwrap_or(0)
-            + 1;
+        // A restore does nothing to a directory that already has the backup's id. With the time as
+        // the id, a rehearsal's directory does not pass for that of a later import.
+        let incomplete = recorded.backups.iter().map(|it| it.backup_id.0 + 1);
+        let next = incomplete.fold(now_ms / 1_000, u64::max);
         let id = first_unreserved(&*store, BackupId(next), &retry).await?;
         Ok(Destination {
             id: id.ok_or_else(|| in_use("has no free backup id".to_owned()))?,

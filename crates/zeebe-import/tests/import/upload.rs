@@ -38,7 +38,7 @@ async fn store_with_a_backup_is_refused() {
     let id = import(&converted, store.clone()).await.unwrap();
     let refused = import(&converted, store.clone()).await.unwrap_err();
     assert!(
-        refused.to_string().contains("already has backup 1"),
+        refused.to_string().contains("already has backup"),
         "{refused}"
     );
     assert_eq!(completed(&store).await, [id]);
@@ -93,7 +93,23 @@ async fn store_that_was_taken_during_the_upload_is_refused() {
         refused
             .unwrap_err()
             .to_string()
-            .contains("already has backup 1")
+            .contains("already has backup")
     );
     assert_eq!(completed(&store).await, [id]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn later_import_into_another_store_gets_another_id() {
+    let (converted, mut ids) = (converted(), Vec::new());
+    for now in [NOW as u64, NOW as u64 + 60_000] {
+        let store = Arc::new(MemoryBlobStore::default());
+        let destination = Destination::check(store, "cluster", now).await.unwrap();
+        ids.push(
+            converted
+                .upload(&destination, now, &no_progress())
+                .await
+                .unwrap(),
+        );
+    }
+    assert!(ids[0] < ids[1], "{ids:?}");
 }
