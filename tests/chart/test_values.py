@@ -344,6 +344,49 @@ class Values(unittest.TestCase):
         self.assertRegex(refusal, "belongs to the release orders.*another namespace")
         self.assertNotRegex(refusal, "uninstall|delete")
 
+    def test_a_drill_takes_over_no_claims(self) -> None:
+        namespace = Namespace("retained")
+        namespace.deploy(STORE)
+        namespace.claim("skep-orders-zeebe-0", {"app": "orders-zeebe"})
+        namespace.claim("skep-orders-zeebe-1")
+        namespace.helm("uninstall", "orders")
+        name, dry_run = "global.zeebeClusterName=orders-zeebe", "restore.backupId=1,restore.dryRun=true"
+        both = "skep-orders-zeebe-0, skep-orders-zeebe-1 may hold"
+        self.assertIn(both, namespace.refusal(STORE, name, "drill=true", release="drill"))
+        self.assertIn(both, namespace.refusal(STORE, name, "drill=true", dry_run, release="drill"))
+        # A dry run does not make them the release's own.
+        namespace.deploy(STORE, name, dry_run, release="drill")
+        for mode in ("drill=true", "restore.backupId=1", "drill=true,restore.backupId=1"):
+            self.assertIn("may hold", namespace.refusal(STORE, name, mode, release="drill"))
+        namespace.helm("uninstall", "drill")
+        namespace.deploy(STORE)
+
+    def test_a_dry_run_neither_starts_nor_stops_brokers(self) -> None:
+        namespace, values = Namespace("dry"), STORE + "zeebeGateway: {replicas: 2}"
+        dry_run = "restore.backupId=1,restore.dryRun=true"
+
+        def replicas() -> list[int]:
+            owners = namespace.all("statefulsets") | namespace.all("deployments")
+            return [owner["spec"]["replicas"] for owner in owners.values()]
+
+        self.assertIn("No broker runs", namespace.deploy(values, dry_run))
+        self.assertEqual(replicas(), [0, 0])
+        namespace.claim("data-camunda-zeebe-0")
+        namespace.deploy(values, dry_run, "orchestration.partitionCount=6")
+        self.assertEqual(replicas(), [0, 0])
+        self.assertIn("repeats its keys", namespace.refusal(values))
+        namespace.deploy(values, "restore.backupId=1")
+        self.assertIn("has not succeeded", namespace.refusal(values, dry_run))
+        for job in namespace.all("jobs"):
+            server().call("PATCH", f"{namespace.path('jobs', job)}/status", {"status": {"succeeded": 1}})
+        namespace.deploy(values)
+        namespace.deploy(values, dry_run, "orchestration.spareBrokers=1")
+        self.assertEqual(replicas(), [3, 2])
+        # As Argo CD does it: the dry run adds its job, and changes nothing else.
+        objects = rendered(values, f"--set={dry_run}")
+        del objects["Job/orders-zeebe-restore-check"]
+        self.assertEqual(objects, rendered(values))
+
     def test_env_from_does_not_override_the_chart(self) -> None:
         namespace = Namespace("sources")
         namespace.create("configmaps", "more", data={"PARTITIONCOUNT": "8"})
@@ -412,6 +455,20 @@ class Values(unittest.TestCase):
         self.assertEqual(sorted(omitted), [*expected, "PrometheusRule/orders-zeebe", "Service/orders-zeebe-site"])
         drill = rendered(LOOSE, "--set=drill=true")
         self.assertNotRegex(json.dumps(drill), "(?i)load-?balancer|external-dns")
+
+    def test_a_drill_takes_no_traffic_through_extra_manifests(self) -> None:
+        def manifest(kind: str, name: str, **spec: Json) -> Json:
+            return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, "spec": spec}
+
+        text = yaml.safe_dump_all([manifest("Ingress", "{{ .Release.Name }}"), manifest("ExternalSecret", "store")])
+        items = [manifest("Service", "outer", type="LoadBalancer"), manifest("Service", "inner")]
+        extra = [text, manifest("GRPCRoute", "own"), manifest("PrometheusRule", "own")]
+        values = json.dumps({"global": {"extraManifests": extra + items}})
+        drill = rendered(values, "--set=drill=true")
+        omitted = sorted(rendered(values).keys() - drill.keys())
+        self.assertEqual(omitted, ["GRPCRoute/own", "Ingress/orders", "PrometheusRule/own", "Service/outer"])
+        extra.append({"apiVersion": "v1", "kind": "List", "items": items})
+        self.assertEqual(rendered(json.dumps({"global": {"extraManifests": extra}}), "--set=drill=true"), drill)
 
 
 def define(kind: str) -> None:

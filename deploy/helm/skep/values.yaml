@@ -69,7 +69,8 @@ restore:
   # A time such as 2026-12-18T13:03:07Z, or now.
   to: ""
   timeline: ""
-  # One job prints what would be restored. It uses no broker's volume, and brokers keep running.
+  # One job prints what would be restored. It uses no broker's volume, and no broker starts or stops.
+  # A tool that only renders the chart, such as Argo CD, does start brokers that are not running.
   dryRun: false
   # Identifies this restore: its jobs fail on volumes that another one has filled. Random if empty.
   # With a tool that only renders the chart, such as Argo CD, set a new text for each restore.
@@ -80,7 +81,8 @@ restore:
 
 # Runs beside production: the store is only read, and nothing is exported. Ingresses, the standby's
 # Service and alerting rules are left out, and the clients' Service is a plain ClusterIP one, so
-# production's values can be used.
+# production's values can be used. Ingresses, routes, exposed Services and alerting rules in
+# global.extraManifests are left out too. Existing claims are refused, except clones that you provide.
 drill: false
 
 standby:

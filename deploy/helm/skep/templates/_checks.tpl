@@ -244,14 +244,16 @@ Refuses changes that would endanger what is in the namespace. `lookup` finds not
 {{- $settings := lookup "v1" "ConfigMap" $namespace $s.name -}}
 {{- $before := $settings.data | default dict -}}
 {{- $pods := dig "spec" "replicas" 0 $set | int -}}
-{{- $claims := list }}{{ $used := list }}{{ $ofZeebe := list -}}
+{{- $claims := list }}{{ $ofBrokers := list }}{{ $used := list }}{{ $ofZeebe := list -}}
 {{- range (lookup "v1" "PersistentVolumeClaim" $namespace "").items -}}
   {{- $name := .metadata.name }}{{ $labels := .metadata.labels | default dict -}}
   {{- $claims = append $claims $name -}}
   {{- /* Skep's claims have the label `app` of their StatefulSet; those that a user provides do not. */ -}}
   {{- $ofSkep := and $labels.app (has (get $labels "app.kubernetes.io/name") (list "" "skep")) (regexMatch (printf "-%s-[0-9]+$" (regexQuoteMeta (toString $labels.app))) $name) -}}
   {{- if regexMatch (printf "^%s-%s-[0-9]+$" $b.pvcName $s.name) $name -}}
-    {{- if $ofSkep }}{{ $used = append $used $name }}{{ end -}}
+    {{- $ofBrokers = append $ofBrokers $name -}}
+    {{- /* A provided claim may hold data too, unless a restore job checks it, or it is a mere clone. */ -}}
+    {{- if or $ofSkep (not (or $s.restoring .spec.dataSource)) }}{{ $used = append $used $name }}{{ end -}}
   {{- else if eq $name (printf "data-%s-0" $s.name) -}}
     {{- $ofZeebe = append $ofZeebe $name -}}
   {{- else if and (not $ofSkep) (or (regexMatch "^data-(.*-)?zeebe-[0-9]+$" $name) (eq (get $labels "app.kubernetes.io/component") "zeebe-broker")) -}}
@@ -259,6 +261,9 @@ Refuses changes that would endanger what is in the namespace. `lookup` finds not
   {{- end -}}
 {{- end -}}
 {{- $_ := set $s "claims" $claims -}}
+{{- /* A release with neither brokers nor claims, as after a dry run, has no cluster yet. */ -}}
+{{- if and $set (eq $pods 0) (not $ofBrokers) }}{{ $before = dict }}{{ end -}}
+{{- $sameKind := and $before (eq (eq (toString $before.ZEEBE_BROKER_DRILL) "true") $v.drill) -}}
 {{- $existing := $set | default $settings -}}
 {{- $owner := dig "metadata" "annotations" "meta.helm.sh/release-name" (dig "metadata" "labels" "app.kubernetes.io/instance" "" $existing) $existing -}}
 
@@ -269,11 +274,14 @@ Refuses changes that would endanger what is in the namespace. `lookup` finds not
 {{- else if and $set (ne (dig "spec" "selector" "matchLabels" "app" "" $set) $s.name) -}}
   {{- $problems = append $problems (printf "the StatefulSet %s is not Skep's, and Skep cannot run on Zeebe's volumes. Follow docs/guides/from-zeebe.md, and install a release of another name, or `helm uninstall` this one first; its volumes stay" $s.name) -}}
 {{- else -}}
-  {{- if and $ofZeebe (not (has (printf "%s-%s-0" $b.pvcName $s.name) $claims)) (not (or $before $s.restorePoint $v.standby.enabled $v.unrelatedToZeebe $b.own.zeebebrokerdatakeysabove)) -}}
+  {{- /* These two checks ask what happens to the claims, so that no mode is exempt from them. */ -}}
+  {{- $startsEmpty := and (gt $s.pods 0) (eq $pods 0) (not (has (printf "%s-%s-0" $b.pvcName $s.name) $claims)) -}}
+  {{- $takesOver := and (eq $pods 0) (or $s.restoring $v.drill) (not (and $sameKind (or $s.begunRestore (not $s.restoring)))) -}}
+  {{- if and $ofZeebe $startsEmpty (not (or (and $v.standby.enabled (not $v.drill)) $v.unrelatedToZeebe $b.own.zeebebrokerdatakeysabove)) -}}
     {{- $problems = append $problems (printf "the claims %s are from another cluster, whose clients would reach an empty one that repeats its keys. Restore its import with restore.backupId, or set ZEEBE_BROKER_DATA_KEYSABOVE in %s.env (docs/guides/from-zeebe.md). If this cluster does not replace it, set unrelatedToZeebe to true%s" (join ", " $ofZeebe) $b.section (ternary (printf ". If they hold Skep's data, set %s.pvcName to data" $b.section) "" (has (printf "data-%s-0" $s.name) $ofZeebe))) -}}
   {{- end -}}
-  {{- if and $s.restoring $used (eq $pods 0) (not $s.begunRestore) -}}
-    {{- $problems = append $problems (printf "the claims %s may hold an earlier cluster's data, which a restore never replaces. Install into another namespace or with another fullnameOverride, or delete them if nobody needs that data" (join ", " $used)) -}}
+  {{- if and $used $takesOver -}}
+    {{- $problems = append $problems (printf "the claims %s may hold an earlier cluster's data, which neither a restore nor a drill may take over. Install into another namespace or with another fullnameOverride, or delete them if nobody needs that data" (join ", " $used)) -}}
   {{- end -}}
   {{- if and $set (ne (dig "metadata" "annotations" "checksum/claims" "" $set) (include "skep.claimsChecksum" .)) -}}
     {{- $problems = append $problems (printf "Kubernetes cannot change the volumes of a StatefulSet. For a larger pvcSize, resize each claim, run `kubectl delete statefulset %s --cascade=orphan`, and upgrade again. For other changes of pvc values or persistenceType, restore a backup into a new release" $s.name) -}}
@@ -282,7 +290,7 @@ Refuses changes that would endanger what is in the namespace. `lookup` finds not
     {{- $problems = append $problems "restore would stop running brokers. Restore them in place with `skep restore cluster`, or `helm uninstall` the release, delete the brokers' claims, and install it with restore" -}}
   {{- end -}}
   {{- if and $before (not $s.restoring) -}}
-    {{- if and (ne (eq (toString $before.ZEEBE_BROKER_DRILL) "true") $v.drill) (or $v.drill (not $b.own.zeebebrokeracceptdrilldata)) -}}
+    {{- if and (not $sameKind) (or $v.drill (not $b.own.zeebebrokeracceptdrilldata)) -}}
       {{- $problems = append $problems "drill cannot change in a release: a drill marks the volumes, and other brokers refuse them. Install another release, or see docs/guides/backup/restore.md#drills" -}}
     {{- end -}}
     {{- include "skep.checkScaling" (list $ $before $pods (not (empty $set))) -}}

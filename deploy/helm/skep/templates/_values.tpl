@@ -187,6 +187,13 @@ starts the brokers, so jobs can be repeated, but fail on the volumes of any othe
   {{- $_ := set $s "nonce" ($v.restore.nonce | default $s.begunRestore | default (randAlphaNum 16)) -}}
 {{- end -}}
 {{- $_ := set $s "pods" (ternary 0 (add $b.clusterSize $b.spareBrokers | int) $s.restoring) -}}
+{{- /*
+A dry run starts no broker. Where `lookup` gives not even an empty list, the chart is only rendered,
+and the brokers may be running.
+*/ -}}
+{{- if and $v.restore.dryRun (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "") -}}
+  {{- $_ := set $s "pods" (lookup "apps/v1" "StatefulSet" .Release.Namespace $s.name | dig "spec" "replicas" 0 | min $s.pods | int) -}}
+{{- end -}}
 
 {{- range list $b $g }}{{ include "skep.deriveRole" (list $ .) }}{{ end -}}
 {{- end -}}

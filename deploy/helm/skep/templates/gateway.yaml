@@ -27,7 +27,7 @@ kind: Deployment
 {{ include "skep.metadata" (dict "root" . "role" $g "name" $g.name) }}
 spec:
   {{- /* Without brokers they would not get ready, and `helm --wait` would never return. */}}
-  replicas: {{ ternary 0 $g.replicas $s.restoring }}
+  replicas: {{ ternary 0 $g.replicas (eq $s.pods 0) }}
   selector:
     matchLabels: {app: {{ $g.name }}}
   template:
