@@ -71,6 +71,13 @@ fn former_failures_stay_fixed() {
     assert_passes(&format!("--scenario=regression --seed=0 --seeds={count}"));
 }
 
+/// The only broker is killed during a scale-out, and returns beside two spare ones that are standbys.
+#[test]
+fn sole_voter_keeps_its_data_while_it_waits_to_start() {
+    let trace = assert_passes("--seed=808241772 --verbose");
+    assert!(trace.contains(r#"KillOne before {"operation":"BROKER_ADD""#));
+}
+
 #[test]
 fn idle_sites_are_cheap_and_a_switchover_is_short() {
     assert_passes("--scenario=costs --seed=1");

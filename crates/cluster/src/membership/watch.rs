@@ -154,7 +154,22 @@ impl Membership {
                 .all(|group| group.brokers.iter().all(|one| votes(*one, group.id)))
     }
 
-    fn situation(&self, own: Report) -> Situation<'_> {
+    /// Whether a replica that has had a leader is on the disk, but not open yet. A sole voter waits
+    /// for its peers' layout first, and reports no content meanwhile.
+    fn has_unopened_work(&self) -> bool {
+        let Some(ownership) = self.router.nodes.ownership() else {
+            return false;
+        };
+        let led = ownership.led();
+        self.router.local.partitions.iter().any(|one| {
+            one.raft.get().is_none() && ownership.has_begun(one.id.0) && led.contains(&one.id.0)
+        })
+    }
+
+    fn situation(&self, mut own: Report) -> Situation<'_> {
+        if self.has_unopened_work() {
+            own.content = Content::Used;
+        }
         let mut situation = Situation {
             config: &self.config,
             own,
@@ -252,7 +267,8 @@ impl Membership {
     /// broker's data is the more recent.
     async fn rejoin(&self, model: Report) -> Result<bool, RestoreError> {
         let own = self.report();
-        let has_work = own.content == Content::Used && !own.is_standby;
+        let has_work =
+            (own.content == Content::Used || self.has_unopened_work()) && !own.is_standby;
         let is_decided = own.has_diverged || model.is_recovering;
         if let Some(store) = self.host.store().filter(|_| has_work && !is_decided) {
             // A majority of old snapshots does not own the store.
