@@ -425,8 +425,12 @@ impl Filling<'_> {
         // When all states are there, so that they have the disk's space for themselves.
         let restored = join_all(partitions.iter().map(|manifest| async move {
             let stored = manifest.index.as_ref();
-            if stored.is_none() && !self.is_all_archived(manifest.identity.partition) {
-                return Ok(None);
+            let (partition, backup) = (manifest.identity.partition, manifest.identity.backup_id);
+            if stored.is_none() && !self.is_all_archived(partition) {
+                let has_archive = self.moment.as_ref().is_some_and(|it| it.journal_bytes(partition) > 0);
+                return Ok((has_archive && partition.0 <= self.counted).then(|| format!(
+                    "partition {partition}: backup {backup} has no index. The state is complete, but searches will not find what had ended before the restore point"
+                )));
             }
             let _permit = journals.acquire().await;
             let given = GivenIndex {

@@ -13,7 +13,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use skep_backup::{Cancel, PartitionId, Progress, RestoreError};
 use skep_backup_service::store::open_blob_store;
 use skep_config::BrokerConfig;
-use skep_data_dir::{DataDirState, inspect_data_dir, set_drill_data};
+use skep_data_dir::{DataDirState, inspect_data_dir, is_drill_data, set_drill_data};
 use skep_recovery::restore::{RestoreRequest, restore};
 use tracing::{info, warn};
 
@@ -162,6 +162,10 @@ pub async fn restore_configured(
     let restored = restored?;
     if config.is_drill && is_new && !dry_run {
         set_drill_data(&config.data.directory, true)?;
+    } else if config.is_drill && !is_new && !is_drill_data(&config.data.directory)? {
+        warn!(
+            "the directory was restored earlier, and not for a drill, so a normal broker can start on it. Restore into an empty one"
+        );
     }
     report::say(&restored, config, nonce);
     Ok(())

@@ -34,7 +34,7 @@ pub enum ImportError {
         source: io::Error,
     },
     /// The backup cannot be written.
-    #[error("{0}. Repeat the import; if that finds a backup in the store, the backup is complete")]
+    #[error("{0}. Repeat the import; if the store has a backup by then, use another base path")]
     Backup(#[from] BackupError),
 }
 

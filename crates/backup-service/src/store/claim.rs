@@ -352,27 +352,40 @@ impl Claim<'_> {
         Some(answers)
     }
 
-    /// Release fd00b61 recorded no owner, so the name in its newest backup counts.
+    /// Release fd00b61 recorded no owner, so the name in its newest backup counts. An import has
+    /// none either: a cluster with a log of its own must have been restored from it.
     async fn check_unowned(&self, recorded: &Recorded) -> Result<(), ClaimError> {
         let newest = recorded
             .backups
             .iter()
             .rfind(|one| one.state == BackupState::Completed);
-        let Some(newest) = newest.filter(|_| self.key.is_none()) else {
+        let Some(newest) = newest else {
             return Ok(());
         };
-        match read_backup(self.store, newest.backup_id, &RetryPolicy::never()).await {
-            Ok((manifest, _)) if !self.is_related(&line(&manifest.cluster_id)) => {
-                Err(ClaimError::Foreign(StoreOwner {
-                    cluster: line(&manifest.cluster_id),
-                    key: String::new(),
-                    place: "an unknown place".to_owned(),
-                    revision: None,
-                }))
+        let manifest = match read_backup(self.store, newest.backup_id, &RetryPolicy::never()).await
+        {
+            Ok((manifest, _)) => manifest,
+            Err(error) if error.is_transient() => return Err(error.into()),
+            Err(_) => return Ok(()),
+        };
+        let is_restored = self
+            .restored
+            .is_some_and(|from| from.origin.backup_id == newest.backup_id);
+        let place = match (&self.key, self.restored) {
+            (None, _) if !self.is_related(&line(&manifest.cluster_id)) => {
+                "an unknown place".to_owned()
             }
-            Err(error) if error.is_transient() => Err(error.into()),
-            _ => Ok(()),
-        }
+            (Some(_), _) | (_, Some(_)) if manifest.is_import() && !is_restored => {
+                format!("the imported backup {}", newest.backup_id)
+            }
+            _ => return Ok(()),
+        };
+        Err(ClaimError::Foreign(StoreOwner {
+            cluster: line(&manifest.cluster_id),
+            key: String::new(),
+            place,
+            revision: None,
+        }))
     }
 
     /// Begins a timeline; `None` if another broker has changed the history first.

@@ -294,6 +294,13 @@ impl PartitionManifest {
 }
 
 impl ClusterManifest {
+    /// Whether an import has written it. Imports exist from feature level 4 on, and only a broker's
+    /// backup has a snapshot id.
+    pub fn is_import(&self) -> bool {
+        let mut identities = self.partitions.iter().map(|one| &one.identity);
+        identities.all(|one| one.snapshot_id.is_none() && one.state_version >= 4)
+    }
+
     /// Number of partitions that messages are spread over. It never changes, so that open
     /// subscriptions and stored messages are where they are looked for.
     pub fn message_partitions(&self) -> u32 {

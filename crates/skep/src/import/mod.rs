@@ -217,7 +217,7 @@ fn print(
     output::print(format_args!("{}", report::describe(report)))?;
     match outcome {
         Ok(Some(Written { id, location })) => output::print_line(format_args!(
-            "\nBackup {id} is in {location}. Keep Zeebe paused. Set partitionsCount to {}, and on each new broker run: skep restore --backupId={id}",
+            "\nBackup {id} is in {location}. Keep Zeebe paused. Set partitionsCount to {}, and on each new broker run: skep restore --backupId={id}\nTake a backup once the brokers answer searches: this one has no search index.",
             report.partitions.len()
         )),
         Ok(None) => output::print_line(format_args!("\nDry run: nothing was written.")),

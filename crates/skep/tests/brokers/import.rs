@@ -8,7 +8,7 @@ use skep_bpmn::builder::ProcessBuilder;
 use skep_zeebe_import::testkit::Zeebe;
 
 use crate::common::restorable::{contents_below, files_below};
-use crate::common::{PAUSE, Place, TIMEOUT, request};
+use crate::common::{PAUSE, Place, Running, SKEP, TIMEOUT, request};
 
 const USAGE: i32 = 2;
 const REFUSED: i32 = 6;
@@ -136,4 +136,29 @@ fn imported_instances_are_found_and_end_by_their_old_keys() {
     await_instance(port, source.working, "COMPLETED");
     await_instance(port, source.waiting, "COMPLETED");
     assert_eq!(broker.stop(), Some(0));
+}
+
+#[test]
+fn only_a_cluster_that_is_restored_from_an_import_gets_its_store() {
+    const BASE_PATH: &str = "ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH";
+    let (mut place, source) = (Place::new(2), source());
+    let directories = source.zeebe.write(place.directory.path()).unwrap();
+    let broker = place.start();
+    place.take_backup(1);
+    broker.stop();
+    let store = place.directory.path().join("cut-over");
+    std::fs::create_dir(&store).unwrap();
+    place.set(BASE_PATH, store.to_str().unwrap());
+    let directory = directories[0].to_str().unwrap();
+    place.skep(&["import", "zeebe", directory, "--skip-refused"]);
+
+    let before = files_below(&store);
+    let refusal = "the imported backup";
+    Running::spawn_until(place.command(SKEP).arg("broker"), refusal).kill();
+    assert_eq!(files_below(&store), before);
+
+    place.lose_data();
+    place.skep(&["restore"]);
+    let _broker = place.start();
+    place.insist(&["backup", "take", "--wait"]);
 }

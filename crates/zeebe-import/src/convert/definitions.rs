@@ -45,6 +45,15 @@ impl Definition {
         }
     }
 
+    /// The version tag of a type that can be refused.
+    fn tag(&mut self) -> Option<&mut String> {
+        match &mut self.deployed {
+            Deployed::Process(it) => Some(&mut it.version_tag),
+            Deployed::Decision(it) => Some(&mut it.version_tag),
+            Deployed::Requirements(_) | Deployed::Form(_) | Deployed::File(_) => None,
+        }
+    }
+
     /// The deployment, name and checksum of its resource.
     fn resource(&mut self) -> Option<(&mut i64, &str, &[u8])> {
         match &mut self.deployed {
@@ -230,6 +239,7 @@ impl<'a> Definitions<'a> {
             take_versions(partition, &mut highest)?;
         }
         definitions.validate(conversion)?;
+        definitions.remove_superseded_tags();
         definitions.write_resources(conversion)?;
         definitions.write(conversion, highest)?;
         Ok(definitions)
@@ -303,7 +313,7 @@ impl<'a> Definitions<'a> {
             let (_, id, version) = definition.name();
             let problem = Vec::from_iter(problem.split_whitespace()).join(" ");
             let reason = format!(
-                "Skep cannot execute version {version}: {problem}. If it is the latest, starts and calls of '{id}' fail until you deploy a new version"
+                "Skep cannot execute version {version}: {problem}. Starts and calls that would choose it fail until you deploy a new version"
             );
             conversion.refuse(Subject::Definition, &definition.tenant, id, reason, key);
             for key in keys {
@@ -356,6 +366,28 @@ impl<'a> Definitions<'a> {
             )),
             None => Ok(()),
         })
+    }
+
+    /// A binding by tag must fail, not choose an older version than Zeebe would have.
+    fn remove_superseded_tags(&mut self) {
+        let mut refused = BTreeSet::new();
+        // Keys rise with versions.
+        for definition in self.all.values_mut().rev() {
+            let (of, id, _) = definition.name();
+            let (name, is_valid) = (
+                (definition.tenant.clone(), of, id.to_owned()),
+                definition.is_valid,
+            );
+            let Some(tag) = definition.tag() else {
+                continue;
+            };
+            let tagged = (name, tag.clone());
+            if !is_valid {
+                refused.insert(tagged);
+            } else if refused.contains(&tagged) {
+                tag.clear();
+            }
+        }
     }
 
     fn write_resources(&mut self, conversion: &mut Conversion<'_>) -> Result<()> {

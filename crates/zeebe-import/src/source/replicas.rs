@@ -197,8 +197,13 @@ fn proof_by_logs(
             complete += usize::from(is_identified && flushed <= index.cast_signed());
         }
     }
+    if count == 1 && complete > 1 {
+        return Err(ImportError::Arguments(format!(
+            "partition {partition} has one replica, but {complete} directories have it. Give the directories of one cluster"
+        )));
+    }
     let problem = if complete == 0 {
-        "its log is missing or incomplete".to_owned()
+        "its log is missing or incomplete, or lacks its .conf, .meta or .lock file".to_owned()
     } else if complete <= count / 2 {
         format!("the logs of only {complete} of its {count} replicas are given")
     } else if logs.iter().all(|log| log.position < position) {

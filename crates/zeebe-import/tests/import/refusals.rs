@@ -1,8 +1,8 @@
 //! Instances, definitions and rows that cannot be converted exactly, and are named in the report.
 
-use skep_protocol::{Command, Key, ProcessInstanceCreationIntent, values};
+use skep_protocol::{Command, Key, ProcessInstanceCreationIntent, RecordValue, values};
 use skep_zeebe_import::Subject;
-use skep_zeebe_import::testkit::{Element, Value, Zeebe};
+use skep_zeebe_import::testkit::{Element, Value, Zeebe, decode, encode};
 
 use crate::events::{ALARM, SIGNAL, TIMER};
 use crate::harness::{ON_1, Skep, convert, process, start, task, with_task};
@@ -272,4 +272,32 @@ fn endless_cycle_needs_its_timer() {
         task(zeebe, root, "task");
         root
     });
+}
+
+#[test]
+fn older_version_does_not_keep_the_tag_of_a_refused_one() {
+    let mut zeebe = Zeebe::new(6, 1);
+    let (valid, invalid) = (
+        with_task().end(),
+        with_task().element("complexGateway", "x", ""),
+    );
+    for (model, tag) in [(&valid, "other"), (&valid, "shared"), (&invalid, "shared")] {
+        let key = zeebe.deploy("p", &model.xml()).key.to_be_bytes();
+        let mut rows = zeebe.states[0].iter_mut();
+        let (_, row) = rows
+            .find(|it| it.0[7] == 58 && it.0.ends_with(&key))
+            .unwrap();
+        let Some(Value::Map(mut fields)) = decode(row) else {
+            panic!("a definition is a map");
+        };
+        fields.retain(|(name, _)| name.as_str() != Some("versionTag"));
+        fields.push(("versionTag".into(), tag.into()));
+        *row = encode(&Value::Map(fields));
+    }
+    let records = Skep::load(&zeebe, &convert(&zeebe).unwrap()).inventory();
+    let tags = records.into_iter().filter_map(|it| match it.value {
+        RecordValue::Process(process) => Some(process.version_tag),
+        _ => None,
+    });
+    assert_eq!(Vec::from_iter(tags), ["other", ""]);
 }

@@ -190,3 +190,18 @@ fn old_zeebe_needs_the_number_of_its_partitions() {
     let failed = outcome(&Zeebe::new(3, 2), |it| it.partitions = Some(3));
     assert_fails(failed, "Refused", "lack partition 3");
 }
+
+#[test]
+fn single_replicas_of_two_clusters_are_refused() {
+    let (mut zeebe, _) = cluster();
+    zeebe.brokers = 1;
+    let other = tempfile::tempdir().unwrap();
+    let other = zeebe
+        .write(other.path())
+        .map(|it| (it[0].clone(), other))
+        .unwrap();
+    let lock = "raft-partition/partitions/1/.raft-partition-partition-1.lock";
+    fs::write(other.0.join(lock), "1").unwrap();
+    let outcome = outcome(&zeebe, |it| it.directories.push(other.0.clone()));
+    assert_fails(outcome, "Arguments", "has one replica, but 2");
+}
