@@ -254,6 +254,11 @@ impl Replicas for Upload {
         here.is_some_and(|here| here.leads())
     }
 
+    fn has_left(&self, node: NodeId) -> bool {
+        let voters = self.settings.cluster.replicas(self.backup.partition.0);
+        node != self.router.own && !voters.contains(&node.0)
+    }
+
     fn ask(
         &self,
         node: NodeId,

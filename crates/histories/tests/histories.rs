@@ -78,6 +78,13 @@ fn sole_voter_keeps_its_data_while_it_waits_to_start() {
     assert!(trace.contains(r#"KillOne before {"operation":"BROKER_ADD""#));
 }
 
+/// The only replica moves to another broker, and the former one is deleted while a backup runs.
+#[test]
+fn backup_does_not_wait_for_a_removed_replica() {
+    let trace = assert_passes("--seed=972151367 --verbose");
+    assert!(trace.contains(r#"Backup before {"operation":"PARTITION_JOIN""#));
+}
+
 #[test]
 fn idle_sites_are_cheap_and_a_switchover_is_short() {
     assert_passes("--scenario=costs --seed=1");

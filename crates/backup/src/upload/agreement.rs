@@ -4,7 +4,8 @@
 //!
 //! A replica without the frozen state cannot vote, for example because it has restarted since.
 //! Neither can one with a different state; that is a fault, and is reported as such. An unreachable
-//! replica is waited for as long as its vote is needed.
+//! replica is waited for as long as its vote is needed, unless it has left the partition: then it
+//! no longer counts.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,6 +35,9 @@ pub trait Replicas: Send + Sync {
     /// Whether the replica that coordinates the backup still leads.
     fn leads(&self) -> bool;
 
+    /// Whether a replica has been removed from the partition since the backup began.
+    fn has_left(&self, node: NodeId) -> bool;
+
     /// Asks a replica to execute a step, or to report its progress. An error means that it has not
     /// answered.
     fn ask(
@@ -54,6 +58,8 @@ enum Vote {
     Root([u8; 32]),
     /// It cannot compute a root hash, for this reason.
     None(String),
+    /// It has been removed from the partition.
+    Left,
 }
 
 /// The agreement on one backup.
@@ -118,7 +124,7 @@ impl Agreement {
             if let Some(root) = root {
                 let agree = heard.iter().filter(|(_, vote)| *vote == Vote::Root(root));
                 let agreeing = 1 + agree.count();
-                if agreeing > self.nodes.len() / 2 {
+                if agreeing > self.remaining(&heard) / 2 {
                     break root;
                 }
                 // An unreachable replica may never answer.
@@ -137,6 +143,7 @@ impl Agreement {
                         stored_at = Instant::now();
                     }
                     Vote::None(reason) => return Err(reason),
+                    Vote::Left => return Err("it has left the partition".to_owned()),
                 },
                 Some(vote) = votes.next(), if !votes.is_empty() => heard.push(vote),
                 _ = leadership.tick() => if !self.replicas.leads() {
@@ -154,17 +161,23 @@ impl Agreement {
         Ok(())
     }
 
+    fn remaining(&self, heard: &[(NodeId, Vote)]) -> usize {
+        let left = heard.iter().filter(|(_, vote)| *vote == Vote::Left);
+        self.nodes.len() - left.count()
+    }
+
     fn disagreement(&self, root: [u8; 32], agreeing: usize, heard: &[(NodeId, Vote)]) -> String {
         tell_differences(&*self.replicas, root, heard);
         let said = heard.iter().filter_map(|(node, vote)| match vote {
             Vote::Root(one) if *one == root => None,
+            Vote::Left => None,
             Vote::Root(_) => Some(format!("the content of broker {node} differs")),
             Vote::None(reason) => Some(format!("broker {node}: {reason}")),
         });
         let said: Vec<String> = said.collect();
         format!(
             "Only {agreeing} of {} replicas of the partition confirm its content; a backup needs a majority ({}). Take a new backup",
-            self.nodes.len(),
+            self.remaining(heard),
             said.join("; ")
         )
     }
@@ -177,6 +190,7 @@ impl Agreement {
             loop {
                 match replicas.ask(node, step, ANSWER_TIMEOUT).await {
                     Ok(NodeAnswer::RootHash(root)) => return (node, Vote::Root(root)),
+                    _ if replicas.has_left(node) => return (node, Vote::Left),
                     Ok(NodeAnswer::Refusal(NodeRefusal::Failed, reason)) => {
                         return (node, Vote::None(reason));
                     }
@@ -257,6 +271,11 @@ mod tests {
             true
         }
 
+        fn has_left(&self, node: NodeId) -> bool {
+            let answer = self.answers[node.0 as usize](BackupStep::Compare);
+            answer.is_err_and(|error| error == REMOVED)
+        }
+
         fn ask(
             &self,
             node: NodeId,
@@ -291,6 +310,12 @@ mod tests {
 
     fn silent(_: BackupStep) -> Result<NodeAnswer, String> {
         Err("no answer".to_owned())
+    }
+
+    const REMOVED: &str = "no such replica";
+
+    fn removed(_: BackupStep) -> Result<NodeAnswer, String> {
+        Err(REMOVED.to_owned())
     }
 
     const LEADER: &[u32] = &[0];
@@ -343,6 +368,18 @@ mod tests {
             assert_eq!((result, published), (Ok(()), vec![0]));
             assert!(differing.is_empty());
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn removed_replicas_are_not_waited_for() {
+        let (result, published, _, _) = reach(LEADER, [right, removed, removed]).await;
+        assert_eq!((result, published), (Ok(()), vec![0]));
+        let (result, published, _, _) = reach(FOLLOWERS, [right, removed, right]).await;
+        assert_eq!((result, published), (Ok(()), vec![2]));
+        let (result, published, _, _) = reach(LEADER, [right, removed, restarted]).await;
+        let reason = result.unwrap_err();
+        assert!(reason.contains("Only 1 of 2"), "{reason}");
+        assert!(published.is_empty());
     }
 
     #[tokio::test(start_paused = true)]
