@@ -41,6 +41,8 @@ use crate::router::Router;
 /// How long a request waits for new brokers after it has opened the internal port. They dial it
 /// every second.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a request waits for the record, which a cluster creates just after its first election.
+const RECORD_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A broker's part in changes of its cluster.
 pub struct Scaling {
@@ -116,6 +118,7 @@ impl Scaling {
 
     /// Plans a change, and starts it unless this is a dry run.
     pub async fn change(&self, request: ChangeCluster) -> Reply<Plan> {
+        let _ = timeout(RECORD_TIMEOUT, self.await_record(request.force)).await;
         self.require_record()?;
         if let Some(reason) = (self.obstacle)().await {
             return Err(refused(&reason));
@@ -149,6 +152,17 @@ impl Scaling {
             "a change of the cluster has started"
         );
         Ok(plan)
+    }
+
+    /// A broker that has just started serves before it has the record, or has heard its voters.
+    async fn await_record(&self, is_forced: bool) {
+        loop {
+            let changed = self.register.changed();
+            if self.record().is_some() && (is_forced || self.register.has_quorum()) {
+                return;
+            }
+            changed.await;
+        }
     }
 
     fn port_warning(&self) -> Reply<String> {

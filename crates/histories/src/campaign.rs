@@ -11,6 +11,7 @@ use rustix::process::{Resource, Rlimit, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 
 use crate::checks::costs::REMOTE_LATENCY;
+use crate::operations::Operation;
 use crate::plants::PLANTS;
 use crate::platform::{Platform, simulated};
 use crate::scenarios::{self, Scenario};
@@ -175,6 +176,10 @@ impl Arguments {
             directory,
             self.scenario.map(|it| scenarios::settings(it, seed)),
         )?;
+        if matches!(self.scenario, Some(Scenario::FirstChange)) {
+            return world.check_first_change();
+        }
+        world.step(Operation::Install.into())?;
         match self.scenario {
             Some(scenario) => {
                 let steps = scenarios::steps(scenario, seed);

@@ -33,6 +33,8 @@ pub enum Scenario {
     TwoPromotions,
     /// From one broker to three, with more partitions, and back; consecutive seeds disturb it differently
     Scaling,
+    /// A change is requested as soon as a new cluster listens; odd seeds have three brokers
+    FirstChange,
     /// Every kind of change beside a standby; consecutive seeds disturb them differently
     Repair,
     /// Measures idle traffic, and adds a broker; the seeds 0 to 3 have 3, 10, 20 and 30 brokers
@@ -72,7 +74,7 @@ pub fn settings(scenario: Scenario, seed: u64) -> Settings {
             | Scenario::LastReplica
             | Scenario::Regression
             | Scenario::ReplicatedSwitchover
-    );
+    ) || matches!(scenario, Scenario::FirstChange) && seed % 2 == 1;
     Settings {
         brokers: if is_replicated { 3 } else { 1 },
         partitions: if matches!(scenario, Scenario::Costs | Scenario::Progress) {
@@ -159,7 +161,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::TwoPromotions => vec![standby, ChangeRoles(RoleChange::PromoteBoth)],
         Scenario::Costs => vec![standby],
         Scenario::Scaling | Scenario::Repair => changes(scenario, standby, seed),
-        Scenario::Progress | Scenario::Size => Vec::new(),
+        Scenario::FirstChange | Scenario::Progress | Scenario::Size => Vec::new(),
         Scenario::Regression => return crate::regressions::steps(seed),
         Scenario::ReplicatedSwitchover => return sweep(RoleChange::Switchover, Requests::All),
         Scenario::Switchover => return sweep(RoleChange::Switchover, Requests::Writes),

@@ -76,7 +76,7 @@ pub struct World {
 }
 
 impl World {
-    /// Starts a new cluster.
+    /// A world whose cluster is not installed yet.
     pub fn new(
         seed: u64,
         platform: Platform,
@@ -86,7 +86,7 @@ impl World {
         let mut random = SmallRng::seed_from_u64(seed);
         let settings = settings.unwrap_or_else(|| random_settings(&mut random));
         println!("seed {seed}: {settings:?}");
-        let mut world = World {
+        Ok(World {
             runtime: tokio::runtime::Builder::new_multi_thread()
                 .worker_threads(1)
                 .enable_time()
@@ -118,9 +118,7 @@ impl World {
             sites: 1,
             random,
             platform,
-        };
-        world.step(Operation::Install.into())?;
-        Ok(world)
+        })
     }
 
     pub fn new_site(&mut self, settings: Settings) -> Check<Site> {
@@ -257,7 +255,12 @@ impl World {
     fn check_empty_start(&self, operation: Operation) -> Check {
         // A restore that is refused leaves its volume empty.
         let may_be_empty = |one: &Volume| matches!(one, Volume::Empty | Volume::RestoredAgain);
-        if matches!(operation, Operation::Replace(volumes) if !volumes.iter().any(may_be_empty)) {
+        let has_data = match operation {
+            Operation::Replace(volumes) => !volumes.iter().any(may_be_empty),
+            Operation::Scale(..) => true,
+            _ => false,
+        };
+        if has_data {
             let reports = self.primary.problems();
             let mut new = reports.difference(&self.incident.earlier_reports);
             ensure!(

@@ -85,6 +85,18 @@ fn backup_does_not_wait_for_a_removed_replica() {
     assert!(trace.contains(r#"Backup before {"operation":"PARTITION_JOIN""#));
 }
 
+/// Two brokers replace the only one before they have polled it.
+#[test]
+fn brokers_that_replace_all_others_report_no_empty_start() {
+    let trace = assert_passes("--seed=1034791156 --verbose");
+    assert!(trace.contains("Scale(Excursion, None)"));
+}
+
+#[test]
+fn a_change_waits_for_the_first_record() {
+    assert_passes("--scenario=first-change --seed=0 --seeds=4");
+}
+
 #[test]
 fn idle_sites_are_cheap_and_a_switchover_is_short() {
     assert_passes("--scenario=costs --seed=1");

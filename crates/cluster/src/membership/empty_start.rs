@@ -1,7 +1,8 @@
 //! Notices a cluster that starts without data beside a backup store that has some.
 //!
 //! A new data directory takes the state of any peer that has one, so replacing disks neither
-//! raises the report nor clears it.
+//! raises the report nor clears it. The cluster record carries the state too, since a change may
+//! remove all those peers before they are asked.
 
 use std::time::Duration;
 
@@ -93,7 +94,9 @@ impl Membership {
             }
             _ => EmptyStart::Unchecked,
         };
-        let told = peers.values().map(|it| it.empty_start).max();
+        let record = self.router.nodes.record().and_then(|it| it.record());
+        let recorded = record.and_then(|it| it.empty_start);
+        let told = peers.values().map(|it| it.empty_start).max().max(recorded);
         self.advance_empty_start(
             told.filter(|it| *it != EmptyStart::Unchecked)
                 .unwrap_or(own),

@@ -1,6 +1,7 @@
 //! What must hold for the backup store after every step.
 
 pub mod costs;
+mod first_change;
 pub mod promises;
 pub mod restorer;
 pub mod size;
