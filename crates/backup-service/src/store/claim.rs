@@ -184,8 +184,8 @@ impl Claim<'_> {
     pub async fn take_over(mut self, cause: Cause) -> Result<Settled, ClaimError> {
         for _ in 0..ATTEMPTS {
             let recorded = Recorded::read(self.store, self.now_ms, &RetryPolicy::never()).await?;
-            if let Some(peers) = self.peers.filter(|_| self.key.is_none()) {
-                self.key = known_log(&recorded, &peers.store_keys().await).cloned();
+            if self.key.is_none() {
+                self.key = self.cluster_log(&recorded).await;
             }
             self.check_unfenced(&recorded).await?;
             if let Some(owner) = recorded
@@ -200,6 +200,19 @@ impl Claim<'_> {
             }
         }
         Err(ClaimError::Undecided)
+    }
+
+    /// The log that this broker's cluster has already, if any. A broker that has just begun the
+    /// current timeline may still answer with its token.
+    async fn cluster_log(&self, recorded: &Recorded) -> Option<String> {
+        let answers = match self.peers {
+            Some(peers) => peers.store_keys().await,
+            None => Vec::new(),
+        };
+        let current = recorded.history.current().map(|one| &one.log);
+        joined_log(&recorded.history, &self.token, &answers)
+            .filter(|log| Some(log) == current)
+            .or_else(|| known_log(recorded, &answers).cloned())
     }
 
     /// Older data may begin a timeline if it is the owner's, or has replaced the owner's in the

@@ -177,6 +177,20 @@ async fn a_late_broker_joins_its_restore_and_a_repetition_gets_a_new_timeline() 
     assert_eq!(a.repetition().await, Some(3));
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_take_over_joins_the_timeline_that_its_cluster_has_just_begun() {
+    let directory = tempfile::tempdir().unwrap();
+    let store: BlobRef = Arc::new(MemoryBlobStore::new());
+    let open = |name: &str, from| broker(&store, "orders", &directory.path().join(name), from);
+    may_use(&open("old", None)).await;
+    let [a, b] = ["a", "b"].map(|name| Arc::new(open(name, Some(("orders", 7)))));
+    a.meet_others(Arc::new(Connected(vec![Arc::clone(&b)])));
+    may_use(&a).await;
+    b.take_over().await.unwrap();
+    assert_eq!(b.timeline().lock().unwrap().number, 2);
+    assert_eq!(b.key(), a.key());
+}
+
 /// The broker of a cluster that was promoted from `old` without the store.
 fn promoted(store: &BlobRef, old: &OwnedStore, data: &Path) -> OwnedStore {
     let mut new = broker(store, "west", data, Some(("east", 7)));
