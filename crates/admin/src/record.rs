@@ -42,9 +42,6 @@ pub struct ClusterRecord {
     pub feature_level: u32,
     /// The partitions that have had a leader.
     pub led_partitions: BTreeSet<u32>,
-    /// Whether the cluster has started empty; `None` until a member knows it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub empty_start: Option<EmptyStart>,
     /// The settings of operators.
     pub switches: Switches,
     /// The change of the layout that is in progress.
@@ -104,21 +101,6 @@ pub struct Member {
     /// The zone that it names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
-}
-
-/// Whether a cluster has started without the data in its backup store.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-pub enum EmptyStart {
-    /// The directory is new, and neither the store nor another broker has decided it.
-    Unchecked,
-    /// It has not.
-    #[default]
-    No,
-    /// It has.
-    Reported,
-    /// It has, and an operator agrees.
-    Accepted,
 }
 
 /// The name of a timeline.

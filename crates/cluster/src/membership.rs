@@ -5,6 +5,7 @@
 //! a leader or a quorum.
 
 mod empty_start;
+mod handover;
 mod quorum;
 mod recover;
 mod rejoin;
@@ -236,7 +237,9 @@ impl Membership {
 
     /// The report with what must be read from the disk, which health probes must not wait for.
     fn full_report(&self) -> Report {
+        let writer = self.host.store().and_then(OwnedStore::writer_status);
         Report {
+            is_writer: writer.is_some_and(|it| it.is_member),
             store_owner: places(&self.config).store_owner(),
             ..self.report()
         }

@@ -18,7 +18,7 @@ use skep_consumers::exporters::Exporters;
 use skep_data_dir::{DataDir, is_rollback_expected};
 use skep_protocol::{Feature, FeatureLevel, NodeId, PartitionId};
 use skep_record::limits::RETRY_PAUSE;
-use skep_record::{ClusterRecord, EmptyStart, Identity, RecordStatus, Register, Timeline};
+use skep_record::{ClusterRecord, Identity, RecordStatus, Register, Timeline};
 use skep_system::clock::process_nonce;
 use skep_system::shutdown::unless;
 use skep_transport::STANDBY_INCARNATION;
@@ -168,10 +168,8 @@ impl RecordService {
         let timeline = view
             .leads(PartitionId(1))
             .then(|| self.exporters.timeline());
-        let empty_start = Some(ownership.empty_start()).filter(|it| *it != EmptyStart::Unchecked);
         let edit = |record: &mut ClusterRecord| {
             record.led_partitions.extend(&led);
-            record.empty_start = record.empty_start.max(empty_start);
             if let Some(member) = record.members.get_mut(&node) {
                 member.zone.clone_from(&self.config.cluster.zone);
             }

@@ -6,12 +6,28 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use skep_backup::RestoreError;
-pub use skep_record::EmptyStart;
 
 use crate::control;
 
-fn is_no(state: &EmptyStart) -> bool {
-    *state == EmptyStart::No
+/// Whether a cluster has started without the data in its backup store.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum EmptyStart {
+    /// The directory is new, and neither the store nor another broker has decided it.
+    Unchecked,
+    /// It has not.
+    #[default]
+    No,
+    /// It has.
+    Reported,
+    /// It has, and an operator agrees.
+    Accepted,
+}
+
+impl EmptyStart {
+    fn is_no(&self) -> bool {
+        *self == EmptyStart::No
+    }
 }
 
 /// The broker that a data directory belongs to, and what it knows about its cluster.
@@ -35,7 +51,7 @@ pub struct Owner {
     /// Partitions of the cluster that have had a leader.
     pub led: BTreeSet<u32>,
     /// Whether the cluster has started without the data in its backup store.
-    #[serde(default, skip_serializing_if = "is_no")]
+    #[serde(default, skip_serializing_if = "EmptyStart::is_no")]
     pub empty_start: EmptyStart,
     /// The unique name of this directory, independent of the configuration. Generated when the file
     /// is first written.

@@ -33,6 +33,8 @@ pub enum Scenario {
     TwoPromotions,
     /// From one broker to three, with more partitions, and back; consecutive seeds disturb it differently
     Scaling,
+    /// New brokers replace the only one; consecutive seeds disturb it differently, and odd ones have no archive
+    Replacement,
     /// A change is requested as soon as a new cluster listens; odd seeds have three brokers
     FirstChange,
     /// Every kind of change beside a standby; consecutive seeds disturb them differently
@@ -83,7 +85,7 @@ pub fn settings(scenario: Scenario, seed: u64) -> Settings {
             1
         },
         has_default_intervals: matches!(scenario, Scenario::Costs | Scenario::Progress),
-        continuous: true,
+        continuous: !matches!(scenario, Scenario::Replacement) || seed.is_multiple_of(2),
         index_backup: true,
         // A lease would hide a fence that a switchover lifts too early.
         lease: matches!(scenario, Scenario::Promotion),
@@ -96,9 +98,10 @@ pub fn settings(scenario: Scenario, seed: u64) -> Settings {
 }
 
 pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
+    let initial = settings(scenario, seed);
     let back = RestoreInPlace(backup(FIRST));
     let standby = AddStandby {
-        brokers: settings(scenario, seed).brokers,
+        brokers: initial.brokers,
         delay_ms: 0,
     };
     let restore = |brokers| Restore {
@@ -107,12 +110,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         partitions: 1,
     };
     let second = |origin, purpose| SecondCluster(copies::SecondCluster { origin, purpose });
-    let encrypt = |key| {
-        Configure(Settings {
-            key,
-            ..settings(scenario, seed)
-        })
-    };
+    let encrypt = |key| Configure(Settings { key, ..initial });
     let sweep = |change, counted| vec![standby.into(), faulty_change(change, counted, seed)];
     let operations = match scenario {
         Scenario::RepeatedRestore => vec![
@@ -135,9 +133,9 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::ArchiveGap => vec![
             Configure(Settings {
                 continuous: false,
-                ..settings(scenario, seed)
+                ..initial
             }),
-            Configure(settings(scenario, seed)),
+            Configure(initial),
         ],
         Scenario::WrongClock => vec![Backup, Skew { ms: -60_000 }, restore(1), Backup],
         Scenario::Encryption => vec![encrypt(Some(1)), encrypt(None)],
@@ -160,7 +158,9 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::StandbyAfterLoss => vec![Backup, standby, back, Replace([Volume::Empty; 3])],
         Scenario::TwoPromotions => vec![standby, ChangeRoles(RoleChange::PromoteBoth)],
         Scenario::Costs => vec![standby],
-        Scenario::Scaling | Scenario::Repair => changes(scenario, standby, seed),
+        Scenario::Scaling | Scenario::Replacement | Scenario::Repair => {
+            changes(scenario, standby, seed)
+        }
         Scenario::FirstChange | Scenario::Progress | Scenario::Size => Vec::new(),
         Scenario::Regression => return crate::regressions::steps(seed),
         Scenario::ReplicatedSwitchover => return sweep(RoleChange::Switchover, Requests::All),
@@ -188,6 +188,7 @@ fn changes(scenario: Scenario, standby: Operation, seed: u64) -> Vec<Operation> 
             RestoreInPlace(backup(FIRST)),
             resize(1, 0),
         ],
+        Scenario::Replacement => vec![Backup, scale(Change::Excursion)],
         _ => vec![
             standby,
             resize(3, 1),

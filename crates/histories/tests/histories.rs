@@ -85,11 +85,16 @@ fn backup_does_not_wait_for_a_removed_replica() {
     assert!(trace.contains(r#"Backup before {"operation":"PARTITION_JOIN""#));
 }
 
-/// Two brokers replace the only one before they have polled it.
+/// Without the handover, they report an empty start, lack the store's key, or count as a copy.
 #[test]
-fn brokers_that_replace_all_others_report_no_empty_start() {
-    let trace = assert_passes("--seed=1034791156 --verbose");
-    assert!(trace.contains("Scale(Excursion, None)"));
+fn brokers_that_replace_all_others_lack_nothing() {
+    for seed in [
+        "--seed=1034791156",
+        "--seed=881602470",
+        "--seed=13 --scenario=replacement",
+    ] {
+        assert!(assert_passes(&format!("{seed} --verbose")).contains("Scale(Excursion"));
+    }
 }
 
 #[test]
@@ -199,7 +204,7 @@ fn clusters_grow_shrink_and_are_repaired() {
     let size = seed.map_or("--seed=0 --seeds=9".to_owned(), |seed| {
         format!("--seed={seed} --seeds=160")
     });
-    for scenario in ["scaling", "repair"] {
+    for scenario in ["scaling", "replacement", "repair"] {
         assert_passes(&format!("--scenario={scenario} {size} --jobs=2"));
     }
 }

@@ -1,8 +1,7 @@
 //! Notices a cluster that starts without data beside a backup store that has some.
 //!
 //! A new data directory takes the state of any peer that has one, so replacing disks neither
-//! raises the report nor clears it. The cluster record carries the state too, since a change may
-//! remove all those peers before they are asked.
+//! raises the report nor clears it.
 
 use std::time::Duration;
 
@@ -94,9 +93,7 @@ impl Membership {
             }
             _ => EmptyStart::Unchecked,
         };
-        let record = self.router.nodes.record().and_then(|it| it.record());
-        let recorded = record.and_then(|it| it.empty_start);
-        let told = peers.values().map(|it| it.empty_start).max().max(recorded);
+        let told = peers.values().map(|it| it.empty_start).max();
         self.advance_empty_start(
             told.filter(|it| *it != EmptyStart::Unchecked)
                 .unwrap_or(own),

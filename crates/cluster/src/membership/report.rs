@@ -64,6 +64,8 @@ pub(super) struct Report {
     pub has_leader: bool,
     /// Whether a running broker with other data owns the backup store.
     pub is_isolated: bool,
+    /// Whether it is a member of the writer session of the backup store.
+    pub is_writer: bool,
     /// Whether an operator has chosen its data, so that refused brokers give up theirs.
     pub is_recovering: bool,
     pub content: Content,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use skep_admin::scaling::Change;
+use skep_admin::scaling::{Change, Operation};
 use skep_config::Layout;
 use skep_protocol::{NodeId, PartitionId};
 use skep_raft::{RaftHandle, Reconfiguration, is_early_vote_planted};
@@ -66,6 +66,9 @@ impl Scaling {
                 }
                 Some(_) => {}
             }
+            if let Some(reason) = self.handover_obstacle(change).await {
+                return Outcome::Waiting(reason);
+            }
         }
         self.reconfigure(partition, &[voters, &[broker]].concat(), &[])
             .await
@@ -93,6 +96,9 @@ impl Scaling {
                 }
                 _ => {}
             }
+            if let Some(reason) = self.handover_obstacle(change).await {
+                return Outcome::Waiting(reason);
+            }
         }
         if !change.has_begun {
             return Outcome::Begun;
@@ -103,6 +109,15 @@ impl Scaling {
             return Outcome::Waiting(format!("Broker {broker} transfers the leadership"));
         }
         self.reconfigure(partition, &voters, &[]).await
+    }
+
+    /// A promotion waits too: afterwards, a removed broker that dies is no longer waited for.
+    async fn handover_obstacle(&self, change: &Change) -> Option<String> {
+        let removed = change.operations.iter().filter_map(|it| match it {
+            Operation::BrokerRemove { broker } => Some(*broker),
+            _ => None,
+        });
+        self.membership.handover_obstacle(&removed.collect()).await
     }
 
     async fn undo(&self, layout: &Layout, partition: u32) -> Outcome {
