@@ -97,6 +97,13 @@ fn brokers_that_replace_all_others_lack_nothing() {
     }
 }
 
+/// The only earlier broker is killed as soon as the new ones vote.
+#[test]
+fn new_voters_report_no_empty_start() {
+    let trace = assert_passes("--seed=1023801242 --verbose");
+    assert!(trace.contains(r#"KillOne before {"operation":"PARTITION_JOIN""#));
+}
+
 #[test]
 fn a_change_waits_for_the_first_record() {
     assert_passes("--scenario=first-change --seed=0 --seeds=4");

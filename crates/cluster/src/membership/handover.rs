@@ -1,5 +1,5 @@
-//! Keeps a change from removing the last brokers that have what new ones get only from their peers:
-//! the key and the session of the backup store, and whether the cluster has started empty.
+//! Makes a change wait for what new brokers get only from their peers: the key and the session of
+//! the backup store, and whether the cluster has started empty.
 
 use std::collections::BTreeSet;
 
@@ -11,12 +11,28 @@ fn store_key(report: &Report) -> Option<&str> {
 }
 
 impl Membership {
-    /// Why the cluster cannot do without the `removed` brokers yet.
-    pub async fn handover_obstacle(&self, removed: &BTreeSet<u32>) -> Option<String> {
+    /// Why the cluster cannot do without the `removed` brokers yet, or must not promote `learner`.
+    pub async fn handover_obstacle(
+        &self,
+        removed: &BTreeSet<u32>,
+        learner: Option<u32>,
+    ) -> Option<String> {
+        let obstacle = || {
+            learner
+                .and_then(|it| self.uninformed(it))
+                .or_else(|| self.missing_handover(removed))
+        };
         // A poll would wait for a broker that hangs, so the last reports are tried first.
-        self.missing_handover(removed)?;
+        obstacle()?;
         self.poll().await;
-        self.missing_handover(removed)
+        obstacle()
+    }
+
+    /// A voter that leads before it has polled an earlier broker would report an empty start.
+    fn uninformed(&self, learner: u32) -> Option<String> {
+        let known = self.peers().get(&learner).map(|it| it.empty_start);
+        (known < Some(self.empty_start()))
+            .then(|| format!("Broker {learner} polls the other brokers"))
     }
 
     fn missing_handover(&self, removed: &BTreeSet<u32>) -> Option<String> {

@@ -66,7 +66,7 @@ impl Scaling {
                 }
                 Some(_) => {}
             }
-            if let Some(reason) = self.handover_obstacle(change).await {
+            if let Some(reason) = self.handover_obstacle(change, Some(broker)).await {
                 return Outcome::Waiting(reason);
             }
         }
@@ -96,7 +96,7 @@ impl Scaling {
                 }
                 _ => {}
             }
-            if let Some(reason) = self.handover_obstacle(change).await {
+            if let Some(reason) = self.handover_obstacle(change, None).await {
                 return Outcome::Waiting(reason);
             }
         }
@@ -112,12 +112,14 @@ impl Scaling {
     }
 
     /// A promotion waits too: afterwards, a removed broker that dies is no longer waited for.
-    async fn handover_obstacle(&self, change: &Change) -> Option<String> {
+    async fn handover_obstacle(&self, change: &Change, learner: Option<u32>) -> Option<String> {
         let removed = change.operations.iter().filter_map(|it| match it {
             Operation::BrokerRemove { broker } => Some(*broker),
             _ => None,
         });
-        self.membership.handover_obstacle(&removed.collect()).await
+        self.membership
+            .handover_obstacle(&removed.collect(), learner)
+            .await
     }
 
     async fn undo(&self, layout: &Layout, partition: u32) -> Outcome {
