@@ -72,7 +72,7 @@ pub struct Coverage {
     pub time_ms: u64,
     /// Whether the restore point is the base backup itself.
     pub is_base: bool,
-    /// The first cut that some partitions have archived, but not all.
+    /// The time of the oldest work or cut that some partitions have archived after the restore point.
     pub partial_since_ms: Option<u64>,
     /// Why nothing later can be restored.
     pub gap: Option<JournalGap>,
@@ -275,7 +275,10 @@ impl<'a> Planner<'a> {
         let survey = leg.map(|leg| &self.facts.surveys[&leg]);
         let mut partial_since_ms = Some(tip.newest_ms).filter(|newest| *newest > tip.time_ms);
         if let (Some(survey), Some(since)) = (survey, &mut partial_since_ms) {
-            let first = self.surveyor().first_cut_after(survey, tip.time_ms).await?;
+            let first = self
+                .surveyor()
+                .first_change_after(survey, tip.time_ms)
+                .await?;
             *since = first.unwrap_or(*since);
         }
         Ok(Some(Coverage {

@@ -24,6 +24,19 @@ pub const FIRST_OF_RESTORED: Index = Index(2);
 /// How many segments other partitions may have before one without any lacks something.
 const LAG_SEGMENTS_MAX: usize = 2;
 
+/// The time of a segment's first batch with records after the restore point at `time_ms`.
+fn first_work_after(segment: &Segment, time_ms: u64) -> Option<u64> {
+    let (mut walk, point) = (segment.walk(), time_ms.cast_signed());
+    loop {
+        let before = walk.place.position;
+        walk.pass().ok()??;
+        let place = walk.place;
+        if place.position > before && (place.cut.0 >= point || place.time > point) {
+            return Some(place.time.max(point).unsigned_abs());
+        }
+    }
+}
+
 /// Up to where an archive is followed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Until {
@@ -195,8 +208,9 @@ impl Surveyor<'_> {
             .await
     }
 
-    /// The first cut after `time_ms` that any partition has archived.
-    pub(crate) async fn first_cut_after(
+    /// The time of the first work or cut after `time_ms` that any partition has archived. Work can be
+    /// much older than the cut that follows it, since cuts need a leader.
+    pub(crate) async fn first_change_after(
         &self,
         survey: &Survey,
         time_ms: u64,
@@ -211,14 +225,16 @@ impl Surveyor<'_> {
                 // A name has only the last cut of its segment.
                 let read = segment::read(self.store, &part.journal, *name, self.retry).await?;
                 let cuts = read.iter().flat_map(|segment| &segment.cuts);
-                Ok::<_, RestoreError>(cuts.map(|cut| cut.id).find(is_later).unwrap_or(name.cut))
+                let cut = cuts.map(|cut| cut.id).find(is_later).unwrap_or(name.cut);
+                let work = read.iter().find_map(|it| first_work_after(it, time_ms));
+                Ok::<_, RestoreError>(cut.0.unsigned_abs().min(work.unwrap_or(u64::MAX)))
             });
         }
-        let cuts: Vec<CutId> = stream::iter(reads)
+        let times: Vec<u64> = stream::iter(reads)
             .buffered(MANIFEST_READS)
             .try_collect()
             .await?;
-        Ok(cuts.iter().min().map(|cut| cut.0.unsigned_abs()))
+        Ok(times.into_iter().min())
     }
 
     /// The number of archived records after the cut of a survey.
