@@ -111,7 +111,7 @@ impl Scaling {
         self.reconfigure(partition, &voters, &[]).await
     }
 
-    /// A promotion waits too: afterwards, a removed broker that dies is no longer waited for.
+    /// A promotion waits too, since a departure does not wait for a broker that has died.
     async fn handover_obstacle(&self, change: &Change, learner: Option<u32>) -> Option<String> {
         let removed = change.operations.iter().filter_map(|it| match it {
             Operation::BrokerRemove { broker } => Some(*broker),
