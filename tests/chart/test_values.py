@@ -437,7 +437,7 @@ class Values(unittest.TestCase):
         self.assertLessEqual(expected.items(), metadata["annotations"].items())
 
     def test_chart_knows_the_exporters_of_the_program(self) -> None:
-        known = re.findall(r'"([\w.]+Exporter)"', (ROOT / "crates/config/src/exporters.rs").read_text())
+        known = re.findall(r'"([\w.]+Exporter)"', (ROOT / "crates/base/config/src/exporters.rs").read_text())
         self.assertEqual(set(yaml.safe_load((CHART / "files/camunda.yaml").read_text())["exporters"]), set(known))
 
     def test_openshift_gets_no_fixed_ids(self) -> None:

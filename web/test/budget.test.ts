@@ -7,7 +7,7 @@ import { gzipSync } from "node:zlib";
 const BUDGET = 60_000;
 
 test("the page loads little before its first list", () => {
-  const dist = new URL("../../../crates/console/dist/", import.meta.url);
+  const dist = new URL("../../../crates/api/console/dist/", import.meta.url);
   const page = readFileSync(new URL("index.html", dist), "utf8");
   const loaded = [...page.matchAll(/(?:src|href)="\/([^"]+)"/g)].map(([, name]) => name ?? "");
   assert.ok(loaded.includes("app.js"), page);

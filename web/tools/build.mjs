@@ -1,4 +1,4 @@
-// Builds the console into crates/console/dist, which is committed: whoever builds Skep needs no
+// Builds the console into crates/api/console/dist, which is committed: whoever builds Skep needs no
 // Node.js. File names are fixed, so that the history stays small.
 //
 //   node tools/build.mjs            builds
@@ -11,7 +11,7 @@ import { build } from "esbuild";
 import { licenses } from "./licenses.mjs";
 import { builds, web } from "./options.mjs";
 
-const committed = join(web, "../crates/console/dist");
+const committed = join(web, "../crates/api/console/dist");
 const mode = process.argv[2];
 
 async function buildInto(directory) {
@@ -35,7 +35,7 @@ async function compare() {
     }
     if (differing.length > 0) {
       console.error(
-        `error: crates/console/dist is not what web/ gives: ${differing.join(", ")}.` +
+        `error: crates/api/console/dist is not what web/ gives: ${differing.join(", ")}.` +
           " Run npm run build in web/ and commit the result.",
       );
       process.exitCode = 1;

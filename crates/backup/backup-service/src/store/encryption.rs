@@ -1,0 +1,152 @@
+//! Monitors the encryption of a broker's store, which other processes can change at any time.
+
+use std::sync::PoisonError;
+use std::time::Duration;
+
+use skep_blob::{BlobError, BlobErrorKind, refuse_plain_writes};
+use skep_protocol::{Feature, FeatureLevel};
+use tracing::{info, warn};
+
+use super::StoreOfBroker;
+
+/// Seconds between two checks. Writes do not depend on them.
+const CHECK_SECONDS: u32 = 60;
+/// The same without a key and without a problem, where a change is unlikely.
+const PLAIN_CHECK_SECONDS: u32 = 600;
+
+/// Reports a missing or removed key in the store's health, repairs the key ring, and replaces a
+/// derived data key once the cluster's `level` allows it. Never returns.
+pub async fn watch_encryption(
+    store: StoreOfBroker,
+    allow_unencrypted: bool,
+    level: impl Fn() -> FeatureLevel,
+) {
+    loop {
+        let checked_at = level();
+        let problem = match check(&store, allow_unencrypted, checked_at).await {
+            Ok(problem) => Some(problem),
+            // Such failures say nothing about the keys, and the failing backups report them.
+            Err(error) if error.is_transient() || error.kind() == BlobErrorKind::Unauthorized => {
+                None
+            }
+            Err(error) => Some(Some(format!("Backups fail until this is fixed: {error}"))),
+        };
+        let is_plain = problem == Some(None) && store.blobs.sealed().is_none();
+        let seconds = if is_plain {
+            PLAIN_CHECK_SECONDS
+        } else {
+            CHECK_SECONDS
+        };
+        if let Some(problem) = problem {
+            let mut known = store
+                .health
+                .encryption
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner);
+            if problem.is_some() && *known != problem {
+                warn!(problem, "backup encryption needs attention");
+            }
+            *known = problem;
+        }
+        for _ in 0..seconds {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            if level() != checked_at {
+                break;
+            }
+        }
+    }
+}
+
+/// Fails if no backup can be written; returns a lesser problem as text.
+async fn check(
+    store: &StoreOfBroker,
+    allow_unencrypted: bool,
+    level: FeatureLevel,
+) -> Result<Option<String>, BlobError> {
+    let Some(sealed) = store.blobs.sealed() else {
+        if !allow_unencrypted
+            && let Err(error) = refuse_plain_writes(&*store.blobs).await
+            && (error.is_transient() || error.kind() == BlobErrorKind::WrongKey)
+        {
+            return Err(error);
+        }
+        return Ok(None);
+    };
+    sealed.refresh_keys().await?;
+    // The owner may be another cluster, with an earlier release.
+    if !level.supports(Feature::RandomDataKeys) || store.owned.checked().await.is_err() {
+        return Ok(None);
+    }
+    match sealed.upgrade_keys().await {
+        Ok(true) => info!("backups are now encrypted with a random data key"),
+        Ok(false) => {}
+        Err(error) if error.is_transient() => return Err(error),
+        Err(error) => {
+            return Ok(Some(format!(
+                "The first encryption key of the backup store still opens new backups; run 'skep backup keys --rotate': {error}"
+            )));
+        }
+    }
+    Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+    use std::sync::Arc;
+
+    use skep_blob::{
+        BlobRef, MasterKey, MemoryBlobStore, SealedStore, add_key, has_derived_data_key, remove_key,
+    };
+    use skep_data_dir::DataDirState;
+
+    use super::*;
+    use crate::store::owner::OwnedStore;
+
+    #[tokio::test(start_paused = true)]
+    async fn keys_follow_the_level_and_a_removed_one_is_reported() {
+        let [old, new] = ["b", "c"].map(|digit| MasterKey::parse(&digit.repeat(64)).unwrap());
+        let path = format!("sealed-keys/{}", old.id());
+        let golden = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../../../testdata/golden/sealed-store-v1"
+        );
+        let plain: BlobRef = Arc::new(MemoryBlobStore::new());
+        plain
+            .put(
+                &path,
+                std::fs::read(format!("{golden}/{path}")).unwrap().into(),
+            )
+            .await
+            .unwrap();
+        let blobs: BlobRef = Arc::new(SealedStore::new(plain.clone(), old.clone()));
+        let data = tempfile::tempdir().unwrap();
+        let owned = OwnedStore::new(
+            blobs.clone(),
+            ("orders", 1),
+            data.path(),
+            &DataDirState::Empty,
+        );
+        let store = StoreOfBroker {
+            blobs,
+            owned: Arc::new(owned),
+            health: Arc::default(),
+        };
+        let watch = |level| {
+            tokio::time::timeout(
+                Duration::from_secs(1),
+                watch_encryption(store.clone(), false, move || level),
+            )
+        };
+        for (level, derived) in [(FeatureLevel::V2, true), (FeatureLevel::V3, false)] {
+            watch(level).await.unwrap_err();
+            assert_eq!(has_derived_data_key(&*plain).await, Ok(derived));
+            assert_eq!(store.health.problem(), None);
+        }
+        add_key(&*plain, &old, &new).await.unwrap();
+        remove_key(&*plain, &new, &old.id()).await.unwrap();
+        watch(FeatureLevel::V3).await.unwrap_err();
+        assert!(store.health.problem().unwrap().contains(&new.id()));
+    }
+}

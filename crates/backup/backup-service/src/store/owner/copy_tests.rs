@@ -1,0 +1,363 @@
+//! Clones and rollbacks of volumes. All brokers have the same place and no known process, as in pods.
+
+#![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+use std::sync::Weak;
+
+use skep_admin::WriterStatus;
+use skep_backup::history::{Head, WriterSession};
+use skep_backup::journal::{JournalName, LogHash, LogPlace, SegmentDraft, append};
+use skep_blob::testkit::{Fault, FaultyBlobStore, Op, Plan};
+use skep_blob::{AppendOnlyStore, BlobStore, GuardedStore, MemoryBlobStore};
+use skep_partition::EpochStart;
+use skep_protocol::{CutId, Epoch, EpochEntry, Index, LogEntry, PartitionId, Position, Sequence};
+use skep_standby::sites::Heartbeat;
+use tempfile::{TempDir, tempdir};
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use super::*;
+
+const OUTAGE: Plan = Plan::From(0, Fault::Refuse(BlobErrorKind::Unreachable));
+
+#[derive(Debug)]
+struct Others(Vec<Weak<OwnedStore>>);
+
+impl Others {
+    fn each<T>(&self, read: impl Fn(&OwnedStore) -> T) -> Vec<T> {
+        self.0
+            .iter()
+            .filter_map(Weak::upgrade)
+            .map(|one| read(&one))
+            .collect()
+    }
+}
+
+impl Peers for Others {
+    fn store_keys(&self) -> BoxFuture<'_, Vec<String>> {
+        Box::pin(async { self.each(OwnedStore::key_or_token) })
+    }
+
+    fn writers(&self) -> BoxFuture<'_, Vec<Option<WriterStatus>>> {
+        Box::pin(async { self.each(OwnedStore::writer_status) })
+    }
+
+    fn connected(&self) -> Vec<u32> {
+        self.each(|one| one.writer_status().unwrap().writer.node)
+    }
+}
+
+/// Three brokers, which crash when this is dropped.
+struct Cluster {
+    brokers: Vec<Arc<OwnedStore>>,
+    link: Arc<FaultyBlobStore>,
+    _tasks: JoinSet<()>,
+}
+
+impl Cluster {
+    async fn start(store: &BlobRef, volumes: &TempDir, plan: Plan) -> Cluster {
+        let link = Arc::new(FaultyBlobStore::new(Arc::clone(store), plan));
+        let mut brokers = Vec::new();
+        for node in 0..3 {
+            let directory = &volumes.path().join(node.to_string());
+            let is_first_run = fs::create_dir(directory).is_ok();
+            let mut owned =
+                OwnedStore::new(link.clone(), ("orders", 3), directory, &DataDirState::Empty);
+            owned.place = format!("skep-{node}:/data");
+            let owned = owned.of_broker(node);
+            let data = StartingData {
+                directory,
+                marker: None,
+                is_first_run,
+            };
+            owned.activate(data).await.unwrap();
+            owned.prepare_comparison(&[(1, 5)]).await;
+            brokers.push(Arc::new(owned));
+        }
+        for broker in &brokers {
+            let others = brokers.iter().filter(|one| !Arc::ptr_eq(one, broker));
+            broker.meet_others(Arc::new(Others(others.map(Arc::downgrade).collect())));
+        }
+        let _tasks = brokers
+            .iter()
+            .cloned()
+            .map(OwnedStore::keep_session)
+            .collect();
+        Cluster {
+            brokers,
+            link,
+            _tasks,
+        }
+    }
+
+    /// Asserts the standing of all brokers after a while, and returns their common key.
+    async fn settle(&self, standing: Standing) -> Option<String> {
+        sleep(CHECK_INTERVAL * 5).await;
+        for broker in &self.brokers {
+            assert_eq!(
+                (broker.standing(), broker.key()),
+                (standing, self.brokers[0].key())
+            );
+        }
+        self.brokers[0].key()
+    }
+
+    /// Lets a broker begin an epoch, and returns whether its keys have jumped.
+    fn lead(&self, node: usize, index: u64, epoch: u64, time: i64) -> bool {
+        let continuity = self.brokers[node].continuity();
+        let before = continuity.key_floor();
+        let start = EpochStart {
+            index: Index(index),
+            epoch: Epoch(epoch),
+            position: Position(0),
+            time: Some(time),
+            previous_time: 0,
+            key_counter: 0,
+        };
+        continuity.begin_epoch(PartitionId(1), &start);
+        continuity.key_floor() > before
+    }
+
+    /// Archives entry 20, which begins epoch 3 at the time 500.
+    async fn archive(&self, log: &str) -> Result<(), BackupError> {
+        let partition = skep_backup::PartitionId(1);
+        let begin = LogPlace {
+            next: Index(20),
+            epoch: Epoch(2),
+            sequence: Sequence(0),
+            position: Position(0),
+            time: 0,
+            cut: CutId::NONE,
+            hash: LogHash::NONE,
+        };
+        let mut draft = SegmentDraft::after(partition, begin);
+        draft
+            .add(
+                &LogEntry::Epoch(EpochEntry {
+                    nonce: 1,
+                    time: 500,
+                })
+                .encode(),
+            )
+            .unwrap();
+        let store = GuardedStore::new(self.link.clone(), self.brokers[2].clone());
+        let (journal, segment) = (JournalName::first(log, partition), draft.finish().unwrap());
+        append(&store, &journal, &segment, &RetryPolicy::never())
+            .await
+            .map(drop)
+    }
+}
+
+/// A store that forbids deletions, the volumes of its running owner, that cluster, and its key.
+async fn original(plan: Plan) -> (BlobRef, TempDir, Cluster, String) {
+    let store: BlobRef = Arc::new(AppendOnlyStore::new(Arc::new(MemoryBlobStore::new())));
+    let volumes = tempdir().unwrap();
+    let cluster = Cluster::start(&store, &volumes, plan).await;
+    let key = cluster.settle(Standing::Owner).await.unwrap();
+    (store, volumes, cluster, key)
+}
+
+fn clone_of(volumes: &TempDir) -> TempDir {
+    let clone = tempdir().unwrap();
+    for node in ["0", "1", "2"] {
+        let target = clone.path().join(node);
+        fs::create_dir(&target).unwrap();
+        for file in fs::read_dir(volumes.path().join(node)).unwrap().flatten() {
+            fs::copy(file.path(), target.join(file.file_name())).unwrap();
+        }
+    }
+    clone
+}
+
+async fn timelines(store: &BlobRef) -> usize {
+    let head = Head::read(&**store, &RetryPolicy::never()).await;
+    head.unwrap().history.all().len()
+}
+
+#[tokio::test(start_paused = true)]
+async fn clone_stays_isolated_until_its_take_over_branches() {
+    let slow = Plan::From(0, Fault::Slow(Duration::from_millis(1_500)));
+    let unconditional = Plan::Every(Op::PutIfAbsent, Fault::Refuse(BlobErrorKind::NotSupported));
+    for plan in [Plan::None, slow, unconditional] {
+        let (store, volumes, owner, key) = original(plan.clone()).await;
+        let copies = clone_of(&volumes);
+        let clone = Cluster::start(&store, &copies, plan.clone()).await;
+        assert!(clone.brokers[0].check_sinks().is_err());
+        let refusal = clone.archive(&key).await.unwrap_err().to_string();
+        assert!(
+            refusal.contains("--drill") && refusal.contains("takeOver"),
+            "{refusal}"
+        );
+        clone.settle(Standing::Isolated).await;
+        owner.settle(Standing::Owner).await;
+
+        drop((owner, clone));
+        let clone = Cluster::start(&store, &copies, plan.clone()).await;
+        clone.settle(Standing::Isolated).await;
+        let owner = Cluster::start(&store, &volumes, plan).await;
+        assert_eq!(owner.settle(Standing::Owner).await.unwrap(), key);
+
+        clone.brokers[1].take_over().await.unwrap();
+        // Otherwise a restart would undo it.
+        assert!(
+            clone
+                .brokers
+                .iter()
+                .all(|one| !one.writer_status().unwrap().is_isolated)
+        );
+        assert_ne!(clone.settle(Standing::Owner).await.unwrap(), key);
+        assert_eq!(
+            (timelines(&store).await, clone.brokers[2].problem()),
+            (2, None)
+        );
+        assert!(owner.archive(&key).await.is_err());
+        assert!(owner.brokers.iter().all(|one| one.check_sinks().is_err()));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn empty_cluster_in_the_same_place_does_not_displace_the_owner() {
+    let (store, _volumes, owner, _) = original(Plan::None).await;
+    let volumes = tempdir().unwrap();
+    let empty = Cluster::start(&store, &volumes, Plan::None).await;
+    assert!(empty.brokers[0].writable().await.is_err());
+    owner.settle(Standing::Owner).await;
+    assert_eq!(timelines(&store).await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn owner_that_was_cut_off_shares_no_timeline_with_a_clone() {
+    let (store, volumes, owner, key) = original(Plan::None).await;
+    owner.link.set_plan(OUTAGE);
+    let copies = clone_of(&volumes);
+    let clone = Cluster::start(&store, &copies, Plan::None).await;
+    clone.archive(&key).await.unwrap();
+    assert_eq!(owner.brokers[0].check_sinks(), Ok(()));
+    drop(clone);
+    owner.link.set_plan(Plan::None);
+    assert!(owner.archive(&key).await.is_err());
+    assert_ne!(owner.settle(Standing::Owner).await.unwrap(), key);
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_rollback_begins_one_timeline_on_all_brokers() {
+    let (store, snapshot, owner, key) = original(Plan::None).await;
+    owner.archive(&key).await.unwrap();
+    drop(owner);
+    for expected in [2, 3] {
+        let volumes = clone_of(&snapshot);
+        let cluster = Cluster::start(&store, &volumes, Plan::None).await;
+        // Neither the epoch nor the clock shows it.
+        assert!(cluster.lead(1, 6, 2, 100));
+        assert!(cluster.brokers[1].check_sinks().is_err());
+        assert_ne!(cluster.settle(Standing::Owner).await.unwrap(), key);
+        assert_eq!(timelines(&store).await, expected);
+        assert!(
+            cluster
+                .brokers
+                .iter()
+                .all(|one| one.continuity.key_floor() > 0)
+        );
+        assert!(
+            cluster.brokers[2]
+                .problem()
+                .unwrap()
+                .contains(&format!("--timeline={}", expected - 1))
+        );
+        cluster.brokers[2].take_over().await.unwrap();
+        assert_eq!(
+            (timelines(&store).await, cluster.brokers[2].problem()),
+            (expected, None)
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn rollback_is_found_after_the_log_has_grown_in_an_outage() {
+    let (store, volumes, owner, key) = original(Plan::None).await;
+    owner.archive(&key).await.unwrap();
+    drop(owner);
+    let cluster = Cluster::start(&store, &volumes, OUTAGE).await;
+    assert!(cluster.lead(0, 6, 2, 900));
+    cluster.settle(Standing::Unavailable).await;
+    drop(cluster);
+    let cluster = Cluster::start(&store, &volumes, Plan::None).await;
+    cluster.lead(2, 99, 9, 999);
+    assert!(cluster.archive(&key).await.is_err());
+    assert_ne!(cluster.settle(Standing::Owner).await.unwrap(), key);
+}
+
+#[tokio::test(start_paused = true)]
+async fn former_leader_and_failover_do_not_branch() {
+    let (store, volumes, owner, key) = original(Plan::None).await;
+    owner.archive(&key).await.unwrap();
+    drop(owner);
+    let cluster = Cluster::start(&store, &volumes, OUTAGE).await;
+    cluster.lead(0, 6, 2, 100);
+    cluster.link.set_plan(Plan::None);
+    cluster.settle(Standing::Owner).await;
+    cluster.link.set_plan(OUTAGE);
+    assert!(!cluster.lead(1, 22, 4, 600));
+    assert_eq!(cluster.settle(Standing::Owner).await.unwrap(), key);
+}
+
+#[tokio::test(start_paused = true)]
+async fn idle_session_is_cheap_and_a_clean_stop_needs_no_question() {
+    let (store, volumes, owner, _) = original(Plan::None).await;
+    owner.link.set_plan(Plan::None);
+    sleep(Duration::from_secs(1_000)).await;
+    assert!(owner.link.calls() <= 1_500, "{}", owner.link.calls());
+    for broker in &owner.brokers {
+        broker.leave_session(false).await;
+    }
+    drop(owner);
+    let revision = async || WriterSession::read(&*store).await.unwrap().revision;
+    let before = revision().await;
+    Cluster::start(&store, &volumes, Plan::None)
+        .await
+        .settle(Standing::Owner)
+        .await;
+    assert_eq!(revision().await, before + 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn heartbeat_of_an_earlier_release_isolates_a_clone() {
+    let (store, volumes): (BlobRef, _) = (Arc::new(MemoryBlobStore::new()), tempdir().unwrap());
+    let directory = volumes.path().join("0");
+    fs::create_dir(&directory).unwrap();
+    let earlier = OwnedStore::new(
+        store.clone(),
+        ("orders", 1),
+        &directory,
+        &DataDirState::Empty,
+    );
+    earlier.checked().await.unwrap();
+    let mut heartbeat = Heartbeat {
+        log: earlier.key().unwrap(),
+        cut: 1,
+        time_ms: SystemClock.now_ms(),
+    };
+    heartbeat.write(&*store).await.unwrap();
+    let clone = Cluster::start(&store, &volumes, Plan::None).await;
+    sleep(Duration::from_secs(10)).await;
+    heartbeat.time_ms += 1;
+    heartbeat.write(&*store).await.unwrap();
+    clone.settle(Standing::Isolated).await;
+}
+
+#[tokio::test]
+async fn writer_session_of_version_1_is_read() {
+    let golden = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../../testdata/golden/writer-session-v1.json"
+    );
+    let (store, bytes) = (MemoryBlobStore::new(), fs::read(golden).unwrap());
+    store
+        .put("writers/0000000007.json", bytes.clone().into())
+        .await
+        .unwrap();
+    let session = WriterSession::read(&store).await.unwrap();
+    assert_eq!((session.revision, session.members.len()), (7, 3));
+    session.append(&store).await.unwrap();
+    assert_eq!(store.get("writers/0000000008.json").await.unwrap(), bytes);
+}

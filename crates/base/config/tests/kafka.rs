@@ -1,0 +1,135 @@
+//! Configurations of the community's Kafka exporter.
+
+#![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
+
+use skep_config::{ExporterConfig, ExporterKind, KafkaConfig, SaslMechanism, Source};
+use skep_protocol::{RecordType, ValueType};
+
+const CLASS: &str =
+    "zeebe.broker.exporters.kafka.className: io.zeebe.exporters.kafka.KafkaExporter";
+
+fn source(yaml: &str, args: &[(&str, &str)]) -> Source {
+    let variables = args.iter().map(|(name, value)| {
+        let name = format!("ZEEBE_BROKER_EXPORTERS_KAFKA_ARGS_{name}");
+        (name, (*value).to_owned())
+    });
+    let password = ("KAFKA_PASSWORD".to_owned(), "hush".to_owned());
+    Source::new("test.yaml", yaml, variables.chain([password])).unwrap()
+}
+
+fn read(source: &Source) -> Result<KafkaConfig, String> {
+    let all = ExporterConfig::from_source(source).map_err(|error| error.to_string());
+    match all?.remove(0).kind {
+        ExporterKind::Kafka(config) => Ok(*config),
+        other => panic!("{other:?}"),
+    }
+}
+
+fn route(config: &KafkaConfig, value_type: ValueType) -> Option<(&str, &[RecordType])> {
+    let mut routes = config.routes.iter();
+    let route = routes.find(|route| route.value_type == value_type)?;
+    Some((&route.topic, &route.record_types))
+}
+
+#[test]
+fn example_of_the_guide_is_read() {
+    let guide = include_str!("../../../../docs/guides/kafka.md");
+    let yaml = guide.split("```").nth(1).unwrap().strip_prefix("yaml");
+    let config = read(&source(yaml.unwrap(), &[])).unwrap();
+    assert_eq!(config.servers, ["kafka-1:9093", "kafka-2:9093"]);
+    let events = &[RecordType::Event][..];
+    assert_eq!(route(&config, ValueType::Job), Some(("zeebe", events)));
+    let incidents = route(&config, ValueType::Incident);
+    assert_eq!(incidents, Some(("zeebe-incident", events)));
+    assert_eq!(route(&config, ValueType::JobBatch), None);
+    assert_eq!(route(&config, ValueType::Identity), None);
+    assert!(!format!("{config:?}").contains("hush"));
+    let sasl = config.sasl.unwrap();
+    assert_eq!(sasl.mechanism, SaslMechanism::ScramSha512);
+    assert_eq!((&*sasl.user, sasl.password.reveal()), ("skep", "hush"));
+    assert!(config.tls.unwrap().truststore.is_some());
+}
+
+#[test]
+fn tuning_is_accepted_and_empty_values_select_nothing() {
+    let yaml = format!(
+        "{CLASS}
+zeebe.broker.exporters.kafka:
+  jarPath: exporters/zeebe-kafka-exporter.jar
+  args:
+    maxBatchSize: 100
+    maxBlockingTimeoutMs: 1000
+    producer:
+      closeTimeoutMs: 5000
+      config: |
+        # comment
+        linger.ms=5
+        max.block.ms : 5000
+        bootstrap.servers PLAINTEXT://[::1]:29092
+    records:
+      deploymentDistribution: {{ topic: zeebe-distribution }}
+      error: {{ topic: '' }}
+      processInstance: {{ type: [command, REJECTION] }}
+      document: {{ topic: files }}
+"
+    );
+    let source = source(&yaml, &[("RECORDS_JOB_TYPE", "")]);
+    let config = read(&source).unwrap();
+    assert_eq!(config.servers, ["[::1]:29092"]);
+    assert_eq!(route(&config, ValueType::Error), None);
+    assert_eq!(route(&config, ValueType::Job), None);
+    assert_eq!(route(&config, ValueType::Document).unwrap().1.len(), 3);
+    let types = [RecordType::Command, RecordType::CommandRejection];
+    assert_eq!(route(&config, ValueType::ProcessInstance).unwrap().1, types);
+    let warnings = source.warnings().join("\n");
+    assert!(warnings.contains("linger.ms, max.block.ms"), "{warnings}");
+}
+
+#[test]
+fn passwords_are_unescaped_as_in_java() {
+    for (text, password) in [
+        (r"'a b;c=d'", "a b;c=d"),
+        (r#""a\\"b\\\\c""#, r#"a"b\c"#),
+        (r#""\u00e9""#, "é"),
+        ("plain", "plain"),
+    ] {
+        let properties = format!(
+            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=PlainLoginModule required password={text} username='me' ;"
+        );
+        let config = read(&source(CLASS, &[("PRODUCER_CONFIG", &properties)]));
+        assert_eq!(config.unwrap().sasl.unwrap().password.reveal(), password);
+    }
+}
+
+#[test]
+fn unsupported_setting_is_refused_by_name_without_secrets() {
+    let tls = |line| format!("security.protocol=SSL\n{line}");
+    let sasl = |line| format!("security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n{line}");
+    let jaas = |rest| sasl(format!("sasl.jaas.config=PlainLoginModule required {rest}"));
+    let properties = [
+        (tls("ssl.key.password=hush"), "ssl.key.password"),
+        (tls("ssl.truststore.location=a.jks"), "type must be PEM"),
+        (tls("ssl.endpoint.identification.algorithm="), "verified"),
+        (tls("sasl.jaas.config=hush"), "sasl.jaas.config has no"),
+        ("ssl.truststore.type=PEM".into(), "protocol is PLAINTEXT"),
+        ("security.protocol=SASL_SSL".into(), "set sasl.mechanism"),
+        (sasl("sasl.mechanism=GSSAPI".into()), "sasl.mechanism must"),
+        (jaas("username=a password='hush;"), "sasl.jaas.config must"),
+        (jaas("username=a password=hush tokenauth=true;"), "must"),
+        (jaas("username=a password=\nhush me;"), "line 4"),
+        (jaas("password='hush${MISSING}';"), "MISSING"),
+        ("interceptor.classes=Encrypt".into(), "interceptor.classes"),
+    ];
+    let properties = properties.iter();
+    let arguments = properties.map(|(text, expected)| ("PRODUCER_CONFIG", &**text, *expected));
+    for (name, value, expected) in arguments.chain([
+        ("PRODUCER_SERVERS", "kafka", "producer.servers"),
+        ("PRODUCER_SERVERS", "SSL://kafka:9093", "producer.servers"),
+        ("RECORDS_JOB_TYPE", "events", "records.job.type"),
+        ("RECORDS_JOB_TOPIC", "a/b", "records.job.topic"),
+        ("RECORDS_WORK_TOPIC", "", "records.work.topic"),
+    ]) {
+        let text = read(&source(CLASS, &[(name, value)])).unwrap_err();
+        assert!(text.contains(expected) && !text.contains("hush"), "{text}");
+    }
+}

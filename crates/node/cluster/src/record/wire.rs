@@ -1,0 +1,33 @@
+//! The bytes of the record's messages: `docs/internals/formats/cluster-record.md`.
+
+use bytes::Bytes;
+use skep_record::{Register, Request};
+
+/// Version and kind of a request.
+const HEADER: [u8; 2] = [1, 112];
+
+pub fn is_request(payload: &[u8]) -> bool {
+    payload.starts_with(&HEADER)
+}
+
+pub fn encode(request: &Request) -> serde_json::Result<Bytes> {
+    let mut bytes = HEADER.to_vec();
+    serde_json::to_writer(&mut bytes, request)?;
+    Ok(bytes.into())
+}
+
+pub async fn answer(register: &Register, payload: &[u8]) -> serde_json::Result<Bytes> {
+    let request = serde_json::from_slice(payload.strip_prefix(&HEADER).unwrap_or_default())?;
+    Ok(serde_json::to_vec(&register.answer(request).await)?.into())
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn version_1_is_read_and_written() -> serde_json::Result<()> {
+        let golden = include_str!("../../../../../testdata/golden/cluster-record-v1.json");
+        let acceptor: skep_record::Acceptor = serde_json::from_str(golden)?;
+        assert_eq!(serde_json::to_string(&acceptor)?, golden.trim());
+        Ok(())
+    }
+}
