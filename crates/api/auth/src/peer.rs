@@ -15,7 +15,7 @@ use constant_time_eq::constant_time_eq;
 use http::HeaderMap;
 use ipnet::IpNet;
 use quick_cache::sync::Cache;
-use skep_rate::{PerAddress, Rate};
+use skep_system::rate::{PerAddress, Rate};
 
 use crate::limits::CACHED_FAILURES_MAX;
 use crate::{Denied, Verified};

@@ -7,8 +7,8 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use axum::http::StatusCode;
-use skep_histogram::{Bounds, Histogram, Seen};
 use skep_protocol::Tenant;
+use skep_system::histogram::{Bounds, Histogram, Seen};
 use tonic::Code;
 
 use crate::limits::RATE_LIMITED_TENANTS_MAX;

@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use axum::response::Response as HttpResponse;
 use futures::future::BoxFuture;
 use skep_admin::{Admin, Reply, Request, RequestError, Response};
-use skep_rate::{Bucket, Rate};
+use skep_system::rate::{Bucket, Rate};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::responses::message;

@@ -47,10 +47,10 @@ impl ImportError {
     }
 }
 
-impl From<skep_rocksdb_reader::Error> for ImportError {
-    fn from(error: skep_rocksdb_reader::Error) -> ImportError {
+impl From<crate::rocksdb::Error> for ImportError {
+    fn from(error: crate::rocksdb::Error) -> ImportError {
         match error {
-            skep_rocksdb_reader::Error::Unsupported { .. } => ImportError::Refused(format!(
+            crate::rocksdb::Error::Unsupported { .. } => ImportError::Refused(format!(
                 "{error}. Remove Zeebe's custom RocksDB options, or let the instances end in Zeebe"
             )),
             _ => ImportError::Damaged(error.to_string()),

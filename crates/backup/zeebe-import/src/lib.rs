@@ -20,6 +20,7 @@ mod format;
 mod limits;
 mod output;
 mod report;
+pub mod rocksdb;
 mod source;
 #[cfg(feature = "testkit")]
 pub mod testkit;

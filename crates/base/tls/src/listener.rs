@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use axum::http::request::Parts;
 use axum::response::Response;
 use ipnet::IpNet;
-use skep_rate::Rate;
+use skep_system::rate::Rate;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;

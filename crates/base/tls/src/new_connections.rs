@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use ipnet::IpNet;
-use skep_rate::{PerAddress, Rate};
+use skep_system::rate::{PerAddress, Rate};
 use tracing::warn;
 
 /// Counts new connections by address.

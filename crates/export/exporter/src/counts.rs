@@ -4,8 +4,8 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use skep_histogram::{Bounds, Histogram, Seen};
 use skep_protocol::ValueType;
+use skep_system::histogram::{Bounds, Histogram, Seen};
 
 /// From writing a record until it is exported: a few milliseconds, or as long as the exporter was
 /// held up.

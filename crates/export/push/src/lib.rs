@@ -6,15 +6,17 @@
 //! - The records of a stream are sent in order, one batch at a time.
 //! - Memory is bounded by one batch and one record.
 //!
-//! **Absent on purpose**: positions, retries and recovery, which `skep-exporter` does; the protocol
-//! of a sink, which is behind [`Destination`].
+//! **Absent on purpose**: positions, retries and recovery, which `skep-exporter` does. The protocols,
+//! [`kafka`] and [`webhook`], are behind [`Destination`].
 
 mod batch;
 mod destination;
 mod exporter;
+pub mod kafka;
 mod limits;
 mod reduction;
 mod runtime;
+pub mod webhook;
 
 pub use batch::{Batch, BatchId};
 pub use destination::{ArgumentError, BatchLimits, Destination, PushSink, SendError};

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use skep_histogram::{Bounds, Histogram, Seen};
+use skep_system::histogram::{Bounds, Histogram, Seen};
 
 use crate::error::LogError;
 use crate::files::FileSystem;

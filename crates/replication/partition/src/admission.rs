@@ -15,9 +15,9 @@ use std::time::{Duration, Instant};
 
 use skep_protocol::values::JobBatch;
 use skep_protocol::{Command, Intent, RequestId};
-use skep_rate::{Bucket, Rate};
 use skep_system::cluster_clock::ClusterClock;
 use skep_system::memory::{Budget, Pool, Reservation};
+use skep_system::rate::{Bucket, Rate};
 
 pub use self::class::{Class, expires};
 use self::queues::Queues;

@@ -9,8 +9,8 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use skep_engine::ChannelLoss;
-use skep_histogram::{Bounds, Histogram, Seen};
 use skep_protocol::{Intent, PartitionId};
+use skep_system::histogram::{Bounds, Histogram, Seen};
 
 /// From receiving a command until its evaluation: almost nothing, or as long as the batches before
 /// it take.

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
-use skep_histogram::{Bounds, Histogram, Seen};
+use skep_system::histogram::{Bounds, Histogram, Seen};
 use tokio::time::Instant;
 
 /// Time between two messages of a leader: its heartbeat interval or less.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use skep_rate::Rate;
+use skep_system::rate::Rate;
 use skep_tls::HANDSHAKE_TURN;
 
 /// Largest payload of a frame: the largest log entry (60 MiB, the largest batch) with the entries

@@ -396,7 +396,7 @@ impl Drop for End<'_> {
 
 #[cfg(test)]
 mod tests {
-    use skep_rate::Rate;
+    use skep_system::rate::Rate;
     use tokio::io::AsyncReadExt;
     use tokio::net::{TcpListener, TcpStream};
 

@@ -95,7 +95,7 @@ const OWNERS: &[(&str, &[&str])] = &[
     ("lsm-tree", &["store"]),
     ("openraft", &["raft"]),
     ("tokio-postgres", &["postgres"]),
-    ("rskafka", &["kafka"]),
+    ("rskafka", &["push"]),
     ("object_store", &["blob"]),
     ("axum", &["management", "gateway", "tls"]),
     ("hyper", &["http-client", "tls", "load"]),

@@ -9,7 +9,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use skep_protocol::Tenant;
-use skep_rate::{Bucket, Rate};
+use skep_system::rate::{Bucket, Rate};
 
 use crate::failure::Failure;
 use crate::limits::RATE_LIMITED_TENANTS_MAX;

@@ -6,8 +6,8 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
+use crate::rocksdb::Database;
 use skep_protocol::Key;
-use skep_rocksdb_reader::Database;
 
 use crate::error::{ImportError, PAUSE_AGAIN, Result};
 use crate::format::tables::{self, Moved, Table, Treatment};

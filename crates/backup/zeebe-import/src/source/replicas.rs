@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use crate::rocksdb::Database;
 use serde::Deserialize;
-use skep_rocksdb_reader::Database;
 
 use super::log::{self, LogEnd};
 use super::metadata;

@@ -97,7 +97,7 @@ impl Zeebe {
     ) -> io::Result<()> {
         let directory = data.join(format!("raft-partition/partitions/{partition}"));
         let snapshot = directory.join(format!("snapshots/2-1-{POSITION}-{POSITION}"));
-        skep_rocksdb_reader::testkit::write(&snapshot, rows)?;
+        crate::rocksdb::testkit::write(&snapshot, rows)?;
         let file = |end| directory.join(format!("raft-partition-partition-{partition}{end}"));
         fs::write(file("-1.log"), self.segment())?;
         fs::write(file(".conf"), self.configuration())?;

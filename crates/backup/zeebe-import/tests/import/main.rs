@@ -23,6 +23,7 @@ mod events;
 mod harness;
 mod mutations;
 mod refusals;
+mod rocksdb;
 mod scopes;
 mod sources;
 mod tasks;

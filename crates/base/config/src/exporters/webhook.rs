@@ -1,4 +1,4 @@
-//! Arguments of the webhook exporter. `skep-webhook` checks their content.
+//! Arguments of the webhook exporter. `skep-push` checks their content.
 
 use std::path::PathBuf;
 use std::time::Duration;

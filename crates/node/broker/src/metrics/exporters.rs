@@ -218,7 +218,7 @@ impl ExporterMetrics {
     }
 
     /// Updates the metrics of one exporter, and returns the delays of its records.
-    fn set_one(&self, seen: &Seen) -> Vec<(OfType, skep_histogram::Seen)> {
+    fn set_one(&self, seen: &Seen) -> Vec<(OfType, skep_system::histogram::Seen)> {
         let label = Label {
             exporter: seen.id.clone(),
             partition: seen.partition.0,

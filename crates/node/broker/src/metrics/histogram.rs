@@ -7,7 +7,7 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, NoLabelSet};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::Registry;
-use skep_histogram::Seen;
+use skep_system::histogram::Seen;
 
 /// A metric with its histograms by label. Clones share their data.
 #[derive(Debug)]

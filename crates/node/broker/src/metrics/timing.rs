@@ -98,7 +98,7 @@ impl TimingMetrics {
 fn of_partition(
     partition: u32,
     metrics: &ReplicaMetrics,
-) -> impl Iterator<Item = (Evaluated, skep_histogram::Seen)> {
+) -> impl Iterator<Item = (Evaluated, skep_system::histogram::Seen)> {
     let evaluations = metrics.evaluations().into_iter();
     evaluations.map(move |(intent, seen)| {
         let label = Evaluated {

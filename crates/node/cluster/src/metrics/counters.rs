@@ -3,11 +3,11 @@
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use skep_histogram::{Histogram, Seen};
 use skep_partition::{
     AGES, Activity, Aged, ELEMENT_TYPES, ElementAction, Happened, JOB_TYPES, JobAction,
     JobTypeNames, Refusal, ReplicaMetrics,
 };
+use skep_system::histogram::{Histogram, Seen};
 
 struct JobCounters([[AtomicU64; JobAction::ALL.len()]; JOB_TYPES]);
 

@@ -6,8 +6,8 @@ use std::time::Instant;
 
 use skep_config::PARTITIONS_MAX;
 use skep_gateway::BrokerError;
-use skep_histogram::{Bounds, Histogram, Seen};
 use skep_protocol::{Intent, PartitionId, ResponseResult};
+use skep_system::histogram::{Bounds, Histogram, Seen};
 
 const LATENCY: Bounds = Bounds::of_micros(&[
     1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 75_000, 100_000, 250_000, 500_000, 1_000_000,

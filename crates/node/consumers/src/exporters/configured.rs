@@ -10,13 +10,13 @@ use skep_data_dir::lock_within;
 use skep_exporter::file::{FileExporter, FileOptions};
 use skep_exporter::{ExportError, Filter, SinkKind, Source, Worker};
 
-use skep_kafka::KafkaSink;
 use skep_opensearch::SearchSink;
 use skep_protocol::TimelineName;
+use skep_push::kafka::KafkaSink;
+use skep_push::webhook::WebhookSink;
 use skep_push::{ArgumentError, Origin, PushExporter, PushSink};
 use skep_system::clock::now_ms;
 use skep_traces::TraceSink;
-use skep_webhook::WebhookSink;
 
 use crate::error::StartError;
 

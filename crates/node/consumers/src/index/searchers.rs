@@ -7,9 +7,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use skep_gateway::QueryError;
-use skep_histogram::{Bounds, Histogram};
 use skep_index::{Index, IndexError};
 use skep_query::{Answer, Question};
+use skep_system::histogram::{Bounds, Histogram};
 use tokio::sync::oneshot;
 
 /// Questions that wait for a thread. Further ones are refused at once, so that clients slow down.

@@ -5,13 +5,13 @@
 
 use std::time::Duration;
 
-use skep_histogram::{Bounds, Counts};
 use skep_protocol::values::{BpmnElementType, DecisionEvaluation, ProcessInstance};
 use skep_protocol::{
     BatchOperationCreationIntent, CheckpointIntent, DecisionEvaluationIntent, IncidentIntent,
     Intent, JobBatchIntent, JobIntent, Key, Position, ProcessInstanceCreationIntent,
     ProcessInstanceIntent, Record, RecordType, RecordValue,
 };
+use skep_system::histogram::{Bounds, Counts};
 
 use crate::job_types::{JOB_TYPES, JobTypes};
 use crate::metrics::ages::Ages;
