@@ -222,6 +222,7 @@ mod tests {
             text: (*text).to_owned(),
         };
         of_crate(&Crate {
+            folder: String::new(),
             name: "backup".to_owned(),
             dependencies: Vec::new(),
             sources: files.iter().map(source).collect(),

@@ -149,6 +149,7 @@ mod tests {
     #[test]
     fn a_crate_without_a_row_is_found() {
         let crates = ["log", "raft"].map(|name| Crate {
+            folder: String::new(),
             name: name.to_owned(),
             dependencies: Vec::new(),
             sources: Vec::new(),

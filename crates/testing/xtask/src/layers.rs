@@ -1,92 +1,17 @@
-//! Checks the dependencies between crates: ARCHITECTURE.md, "Where what is".
+//! Checks the dependencies between crates: ARCHITECTURE.md, "Layout".
 
 use crate::repository::{Crate, Repository};
 
-/// Our crates by level; each may depend only on crates of lower levels.
-const LEVELS: &[&[&str]] = &[
-    &[
-        "protocol",
-        "system",
-        "admin",
-        "bpmn",
-        "feel",
-        "dmn",
-        "state",
-        "log",
-        "blob",
-        "config",
-        "auth",
-        "identity",
-        "tls",
-        "http-client",
-        "allocator",
-        "xml",
-        "rate",
-        "histogram",
-        "governor",
-        "ports",
-        "sim-os",
-        "query",
-        "console",
-        "rocksdb-reader",
-        "reference",
-        "xtask",
-    ],
-    &[
-        "engine",
-        "store",
-        "backup",
-        "exporter",
-        "index",
-        "transport",
-        "record",
-    ],
-    &[
-        "partition",
-        "data-dir",
-        "opensearch",
-        "postgres",
-        "push",
-        "kafka",
-        "webhook",
-        "traces",
-        "zeebe-import",
-    ],
-    &["gateway", "management", "raft", "standby"],
-    &["backup-service"],
-    &["consumers", "recovery"],
-    &["cluster"],
-    &["broker"],
-    &["skep", "sim", "histories", "load", "feel-oracle"],
-];
-
-/// Allowed dependencies within a level.
-const WITHIN_A_LEVEL: &[(&str, &str)] = &[
-    ("bpmn", "feel"),
-    ("dmn", "feel"),
-    ("query", "feel"),
-    ("query", "protocol"),
-    ("bpmn", "xml"),
-    ("dmn", "xml"),
-    ("state", "protocol"),
-    ("identity", "protocol"),
-    ("blob", "governor"),
-    ("auth", "rate"),
-    ("auth", "identity"),
-    ("auth", "protocol"),
-    ("config", "admin"),
-    ("config", "blob"),
-    ("config", "identity"),
-    ("config", "protocol"),
-    ("config", "system"),
-    ("tls", "rate"),
-    ("http-client", "tls"),
-    ("auth", "http-client"),
-    ("blob", "http-client"),
-    ("log", "histogram"),
-    ("index", "exporter"),
-    ("kafka", "push"),
-    ("webhook", "push"),
+/// The folders of `crates/`. A crate depends only on its own folder and on earlier ones.
+const FOLDERS: [&str; 8] = [
+    "base",
+    "engine",
+    "replication",
+    "export",
+    "backup",
+    "api",
+    "node",
+    "testing",
 ];
 
 /// Libraries with the crates that may use them: mostly one, and for gRPC also those that are
@@ -107,42 +32,37 @@ const OWNERS: &[(&str, &[&str])] = &[
 
 /// Finds violations.
 pub fn problems(repository: &Repository) -> Vec<String> {
-    let mut problems = Vec::new();
-    for one in &repository.crates {
-        problems.extend(of_crate(one));
-    }
-    problems
+    let all = &repository.crates;
+    all.iter().flat_map(|one| of_crate(one, all)).collect()
 }
 
-fn level(name: &str) -> Option<usize> {
-    LEVELS.iter().position(|level| level.contains(&name))
+fn rank(one: &Crate) -> Option<usize> {
+    FOLDERS.iter().position(|folder| *folder == one.folder)
 }
 
-fn of_crate(one: &Crate) -> Vec<String> {
-    let Some(own) = level(&one.name) else {
+fn of_crate(one: &Crate, all: &[Crate]) -> Vec<String> {
+    let manifest = format!("crates/{}/{}/Cargo.toml", one.folder, one.name);
+    if rank(one).is_none() {
         return vec![format!(
-            "crates/{}: has no level. Give it one in crates/testing/xtask/src/layers.rs and ARCHITECTURE.md",
-            one.name
+            "{manifest}: move the crate to one of the folders {}",
+            FOLDERS.join(", ")
         )];
-    };
+    }
     let mut problems = Vec::new();
     for dependency in &one.dependencies {
-        let edge = (one.name.as_str(), dependency.as_str());
-        if let Some(other) = level(dependency)
-            && other >= own
-            && !WITHIN_A_LEVEL.contains(&edge)
+        if let Some(other) = all.iter().find(|other| other.name == *dependency)
+            && rank(other) > rank(one)
         {
             problems.push(format!(
-                "crates/{}/Cargo.toml: level {own} must not depend on {dependency} of level {other}",
-                one.name
+                "{manifest}: must not depend on {dependency} of the later folder {}",
+                other.folder
             ));
         }
         if let Some((_, owners)) = OWNERS.iter().find(|(library, _)| library == dependency)
             && !owners.contains(&one.name.as_str())
         {
             problems.push(format!(
-                "crates/{}/Cargo.toml: {dependency} belongs to {}",
-                one.name,
+                "{manifest}: {dependency} belongs to {}",
                 owners.join(", ")
             ));
         }
@@ -154,30 +74,38 @@ fn of_crate(one: &Crate) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn with(name: &str, dependency: &str) -> Vec<String> {
-        of_crate(&Crate {
-            name: name.to_owned(),
-            dependencies: vec![dependency.to_owned()],
-            sources: Vec::new(),
-        })
+    fn with(path: &str, dependency: &str) -> Vec<String> {
+        let at = |path: &str| {
+            let (folder, name) = path.split_once('/').unwrap();
+            Crate {
+                folder: folder.to_owned(),
+                name: name.to_owned(),
+                dependencies: vec![dependency.to_owned()],
+                sources: Vec::new(),
+            }
+        };
+        of_crate(
+            &at(path),
+            &["base/protocol", "engine/bpmn", "replication/raft"].map(at),
+        )
     }
 
     #[test]
-    fn an_edge_upwards_or_sideways_is_found() {
-        assert_eq!(with("engine", "raft").len(), 1);
-        assert_eq!(with("engine", "store").len(), 1);
-        assert!(with("engine", "bpmn").is_empty());
-        assert!(with("bpmn", "feel").is_empty());
+    fn a_dependency_on_a_later_folder_is_found() {
+        assert_eq!(with("engine/engine", "raft").len(), 1);
+        assert_eq!(with("base/config", "bpmn").len(), 1);
+        assert!(with("engine/engine", "bpmn").is_empty());
+        assert!(with("engine/engine", "protocol").is_empty());
     }
 
     #[test]
     fn a_library_of_another_crate_is_found() {
-        assert_eq!(with("broker", "openraft").len(), 1);
-        assert!(with("raft", "openraft").is_empty());
+        assert_eq!(with("node/broker", "openraft").len(), 1);
+        assert!(with("replication/raft", "openraft").is_empty());
     }
 
     #[test]
-    fn an_unknown_crate_is_found() {
-        assert_eq!(with("nobody", "bytes").len(), 1);
+    fn an_unknown_folder_is_found() {
+        assert_eq!(with("misc/new", "bytes").len(), 1);
     }
 }

@@ -22,6 +22,8 @@ pub struct Document {
 
 /// One crate.
 pub struct Crate {
+    /// The folder of `crates/` that contains it.
+    pub folder: String,
     /// Name of its directory, which is its name without `skep-`.
     pub name: String,
     /// Names under `[dependencies]`; those of our own crates are without `skep-`.
@@ -135,7 +137,9 @@ fn read_crate(root: &Path, directory: &Path) -> Result<Crate, String> {
             text: read(path)?,
         });
     }
+    let folder = directory.parent().and_then(Path::file_name);
     Ok(Crate {
+        folder: folder.unwrap_or_default().to_string_lossy().into_owned(),
         name: name.into_owned(),
         dependencies: dependencies(&manifest),
         sources,

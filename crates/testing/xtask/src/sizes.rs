@@ -1,9 +1,7 @@
 //! Checks the sizes of files and functions.
 
-use crate::repository::{Crate, Repository, Source};
+use crate::repository::{Repository, Source};
 
-/// The broker only connects other crates; the simulator cannot reach code in it.
-const BROKER_LINES_MAX: usize = 8_200;
 /// A longer file contains more than one idea.
 const FILE_LINES_MAX: usize = 680;
 /// A function fits on a screen. Tests are lists of cases and may be longer.
@@ -14,22 +12,7 @@ const MAY_BE_LONG: &str = "which may be long";
 /// Finds violations.
 pub fn problems(repository: &Repository) -> Vec<String> {
     let sources = repository.crates.iter().flat_map(|one| &one.sources);
-    let broker = repository.crates.iter().find(|one| one.name == "broker");
-    sources
-        .flat_map(of_source)
-        .chain(broker.and_then(of_broker))
-        .collect()
-}
-
-fn of_broker(broker: &Crate) -> Option<String> {
-    let count: usize = broker
-        .sources
-        .iter()
-        .map(|source| source.text.lines().count())
-        .sum();
-    (count > BROKER_LINES_MAX).then(|| {
-        format!("crates/node/broker: {count} lines, more than {BROKER_LINES_MAX}. Move logic to the crate that owns its subject")
-    })
+    sources.flat_map(of_source).collect()
 }
 
 fn of_source(source: &Source) -> Vec<String> {

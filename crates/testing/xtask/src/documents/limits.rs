@@ -136,6 +136,7 @@ mod tests {
             text: text.to_owned(),
         };
         let log = Crate {
+            folder: String::new(),
             name: "log".to_owned(),
             dependencies: Vec::new(),
             sources: vec![source],
