@@ -21,6 +21,7 @@ use skep_backup::history::refresh_caches;
 use skep_blob::{BlobError, BlobRef, GuardedStore, probe, refuse_if_sealed};
 use skep_config::{BackupStoreConfig, BrokerConfig};
 use skep_data_dir::{DataDirState, inspect_data_dir};
+use skep_system::backoff::Backoff;
 use skep_system::clock::{now_ms, process_nonce};
 use tokio::time::timeout;
 use tracing::{info, warn};
@@ -155,7 +156,7 @@ impl StoreHealth {
 /// Checks in the background whether the store supports everything that backups need, and repeats
 /// the check until it does.
 pub async fn look_after(store: StoreOfBroker) {
-    let mut pause = PROBE_PAUSE_MIN;
+    let mut backoff = Backoff::new(PROBE_PAUSE_MIN, PROBE_PAUSE_MAX);
     for attempt in 0u64.. {
         store.owned.decided().await;
         let standing = store.owned.standing();
@@ -200,8 +201,11 @@ pub async fn look_after(store: StoreOfBroker) {
             }
         }
         // A new standing ends the pause.
-        let _ = timeout(pause, store.owned.await_standing(|now| now != standing)).await;
-        pause = PROBE_PAUSE_MAX.min(pause * 2);
+        let _ = timeout(
+            backoff.advance(),
+            store.owned.await_standing(|now| now != standing),
+        )
+        .await;
     }
 }
 

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use skep_blob::BlobError;
+use skep_system::backoff::Backoff;
 
 /// How often and how long to retry.
 #[derive(Clone, Copy, Debug)]
@@ -63,10 +64,7 @@ impl RetryPolicy {
     /// A pause between half of the doubled pause and all of it, chosen by a hash of seed, path and
     /// attempt.
     fn pause_after(&self, attempt: u32, path: &str) -> Duration {
-        let doubled = self
-            .pause
-            .saturating_mul(1 << (attempt - 1).min(16))
-            .min(self.pause_max);
+        let doubled = Backoff::new(self.pause, self.pause_max).after(attempt - 1);
         let mut hasher = blake3::Hasher::new();
         hasher
             .update(&self.seed.to_le_bytes())

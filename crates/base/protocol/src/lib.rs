@@ -29,6 +29,7 @@ mod name;
 pub mod names;
 pub mod node_message;
 pub mod preview;
+pub mod quorum;
 mod record;
 mod rejection;
 mod required_level;

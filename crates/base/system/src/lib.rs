@@ -1,6 +1,7 @@
 //! Services of the operating system that several crates need: clocks, disk space, durable files,
-//! memory and shutdown. Also rate limits and histograms of durations.
+//! memory and shutdown. Also back-off, rate limits and histograms of durations.
 
+pub mod backoff;
 pub mod clock;
 pub mod cluster_clock;
 pub mod disk;

@@ -7,6 +7,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use skep_protocol::Index;
+use skep_system::backoff::Backoff;
 use tracing::error;
 
 use crate::feed::{Feed, Phase, Told};
@@ -67,7 +68,7 @@ impl ExporterThread {
 }
 
 fn run(worker: &mut Worker, feed: &Feed) {
-    let mut pause = RETRY_MIN;
+    let mut backoff = Backoff::new(RETRY_MIN, RETRY_MAX);
     let status = worker.status();
     let durable = || (status.acknowledged(), status.replay());
     loop {
@@ -77,13 +78,12 @@ fn run(worker: &mut Worker, feed: &Feed) {
         };
         worker.failed(error.to_string());
         if durable() != began {
-            pause = RETRY_MIN;
+            backoff.reset();
         }
         let orders = feed.orders();
-        if orders.stopping || feed.await_orders(orders, pause).stopping {
+        if orders.stopping || feed.await_orders(orders, backoff.advance()).stopping {
             return;
         }
-        pause = (pause * 2).min(RETRY_MAX);
     }
 }
 

@@ -1,6 +1,7 @@
 //! The thread that sends the queue's spans, and repeats requests as OTLP prescribes.
 
 use prost::Message;
+use skep_system::backoff::Backoff;
 use tokio::runtime::Runtime;
 
 use crate::collector::{Collector, Retry};
@@ -26,7 +27,7 @@ impl Sender {
     /// Returns the number of spans that the collector has not accepted.
     fn deliver(&mut self, queue: &Queue, chunks: &[Chunk]) -> u64 {
         let body = self.collector.body(self.request(chunks));
-        let mut pause = RETRY_MIN;
+        let mut backoff = Backoff::new(RETRY_MIN, RETRY_MAX);
         for _ in 0..ATTEMPTS_MAX {
             let Err(failure) = self.runtime.block_on(self.collector.export(body.clone())) else {
                 queue.set_failure(None);
@@ -35,10 +36,10 @@ impl Sender {
             queue.set_failure(Some(failure.reason));
             match failure.retry {
                 Retry::Rejected(spans) => return spans,
-                Retry::After(asked) if queue.pause(pause.max(asked)) => {}
+                Retry::After(asked) if queue.pause(backoff.pause().max(asked)) => {}
                 Retry::After(_) | Retry::Never => break,
             }
-            pause = RETRY_MAX.min(pause * 2);
+            backoff.advance();
         }
         chunks.iter().map(|chunk| chunk.spans).sum()
     }

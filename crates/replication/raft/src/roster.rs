@@ -7,6 +7,8 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use skep_protocol::quorum;
+
 use crate::log_store::LogStore;
 use crate::memberships::{is_only_member, nodes_of};
 
@@ -137,7 +139,10 @@ impl Electorate {
 
 /// Whether something holds for more than half of the voters.
 pub(crate) fn is_majority(voters: &BTreeSet<u64>, holds: impl Fn(u64) -> bool) -> bool {
-    voters.iter().filter(|node| holds(**node)).count() > voters.len() / 2
+    quorum::is_majority(
+        voters.iter().filter(|node| holds(**node)).count(),
+        voters.len(),
+    )
 }
 
 #[cfg(test)]

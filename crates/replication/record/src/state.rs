@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use skep_protocol::quorum;
+
 use crate::acceptor::{Acceptor, Position, Step, Vote};
 use crate::message::Summary;
 use crate::{ClusterRecord, Member, Switches, switches};
@@ -125,7 +127,7 @@ impl State {
     }
 
     pub fn majority(&self) -> usize {
-        self.voter_count() / 2 + 1
+        quorum::majority(self.voter_count())
     }
 
     /// The members among [`State::connected`].

@@ -17,6 +17,7 @@ use std::time::{Duration, Instant};
 
 use skep_governor::{Awaited, Kind, work_for};
 use skep_state::{FlushTicket, StateError, Store};
+use skep_system::backoff::Backoff;
 use thiserror::Error;
 
 /// First pause before a failed write is retried; it doubles up to the maximum.
@@ -79,7 +80,7 @@ struct Lane {
     jobs: VecDeque<Job>,
     /// Whether the writing thread has the oldest job.
     writing: bool,
-    pause: Duration,
+    backoff: Backoff,
     not_before: Option<Instant>,
 }
 
@@ -142,7 +143,7 @@ impl WriteBack {
                 store: Arc::clone(store),
                 jobs: VecDeque::from([job]),
                 writing: false,
-                pause: PAUSE_MIN,
+                backoff: Backoff::new(PAUSE_MIN, PAUSE_MAX),
                 not_before: None,
             }),
         }
@@ -247,7 +248,7 @@ impl Shared {
         match &outcome {
             Ok(()) => {
                 state.trouble = None;
-                lane.pause = PAUSE_MIN;
+                lane.backoff.reset();
                 lane.not_before = None;
                 state.add_due(store);
                 self.compact.notify_one();
@@ -257,8 +258,7 @@ impl Shared {
                 state.trouble = Some(error.clone());
                 lane.jobs.extend(answered.drain(..));
                 lane.jobs.rotate_right(1);
-                lane.not_before = Some(Instant::now() + lane.pause);
-                lane.pause = (lane.pause * 2).min(PAUSE_MAX);
+                lane.not_before = Some(Instant::now() + lane.backoff.advance());
             }
             // The layers after one that was not written must not be written.
             Err(_) => answered.append(&mut lane.jobs),

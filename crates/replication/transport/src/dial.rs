@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use skep_protocol::NodeId;
+use skep_system::backoff::Backoff;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, warn};
 
@@ -33,7 +34,7 @@ impl Addresses {
 /// Keeps a connection to one address open, as long as the transport lives. `is_contact` says that
 /// the address is configured, and that the node is starting.
 pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_contact: bool) {
-    let mut pause = REDIAL_MIN;
+    let mut backoff = Backoff::new(REDIAL_MIN, REDIAL_MAX);
     let mut complaint = None;
     let mut attempt = is_contact.then(|| FirstDial(&shared));
     // Whether this address has made the node wait.
@@ -80,24 +81,26 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_
             // It was dialled only because a cloned machine advertises the original's address.
             Err(_) if address == shared.own.address => return found(shared.own.node),
             Ok((stream, connection)) => {
-                (pause, complaint) = (REDIAL_MIN, None);
+                backoff.reset();
+                complaint = None;
                 node = Some(connection.peer.node);
                 found(connection.peer.node);
                 converse(&shared, stream, Arc::new(connection), attempt.take()).await;
             }
             Err(Refusal::Mismatch(Mismatch::Itself, _)) => return found(shared.own.node),
             Err(Refusal::Connected(peer)) => {
-                (pause, complaint) = (REDIAL_MIN, None);
+                backoff.reset();
+                complaint = None;
                 node = Some(peer.node);
             }
             Err(refusal) => {
                 shared.tell_refused(&refusal);
                 complain(&address, &refusal, &mut complaint);
-                pause = (pause * 2).min(REDIAL_MAX);
+                backoff.advance();
             }
         }
         (is_contact, attempt) = (false, None);
-        sleep(pause).await;
+        sleep(backoff.pause()).await;
     }
 }
 

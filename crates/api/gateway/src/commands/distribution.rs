@@ -8,6 +8,7 @@
 use skep_protocol::preview::Backlog;
 use skep_protocol::values::CommandDistribution;
 use skep_protocol::{Command, CommandDistributionIntent, Key, PartitionId, ValueType};
+use skep_system::backoff::Backoff;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::brokers::{BrokerError, Brokers, Leader};
@@ -86,7 +87,7 @@ async fn until_applied(
 ) {
     let intent = CommandDistributionIntent::Acknowledge;
     let probe = Command::new(Key::NONE, intent, CommandDistribution::default());
-    let mut pause = DISTRIBUTION_PAUSE_MIN;
+    let mut backoff = Backoff::new(DISTRIBUTION_PAUSE_MIN, DISTRIBUTION_PAUSE_MAX);
     loop {
         match brokers.dry_run(source, &probe).await {
             Ok(Ok(now)) => {
@@ -111,7 +112,6 @@ async fn until_applied(
             // A broker of an earlier release cannot tell.
             Ok(Err(_)) | Err(_) => return,
         }
-        sleep(pause).await;
-        pause = DISTRIBUTION_PAUSE_MAX.min(pause * 2);
+        sleep(backoff.advance()).await;
     }
 }

@@ -5,6 +5,7 @@ use skep_protocol::{
     Command, Key, MessageCorrelationIntent, MessageIntent, MessageSubscriptionIntent, PartitionId,
     RecordValue,
 };
+use skep_system::backoff::Backoff;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{Gateway, Terms, check_name, variables_of};
@@ -49,10 +50,9 @@ pub async fn publish(
 /// Waits until a message has left its queue, so that the client's next command cannot close the
 /// subscription before. The message is durable already, so a failure only ends the wait.
 async fn until_dequeued(brokers: &dyn Brokers, partition: PartitionId, probe: &Command) {
-    let mut pause = DISTRIBUTION_PAUSE_MIN;
+    let mut backoff = Backoff::new(DISTRIBUTION_PAUSE_MIN, DISTRIBUTION_PAUSE_MAX);
     while let Ok(Ok(_)) = brokers.dry_run(partition, probe).await {
-        sleep(pause).await;
-        pause = DISTRIBUTION_PAUSE_MAX.min(pause * 2);
+        sleep(backoff.advance()).await;
     }
 }
 

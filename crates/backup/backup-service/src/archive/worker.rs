@@ -17,6 +17,7 @@ use skep_config::ContinuousConfig;
 use skep_partition::{Event, Inbox, Inspection, LocalPosition, next_after};
 use skep_protocol::{CUT_KEY, Cut, CutId, Index, PartitionId};
 use skep_state::{Read, StateError};
+use skep_system::backoff::Backoff;
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 use tracing::{error, info, warn};
@@ -141,7 +142,7 @@ impl Worker {
     fn run(&self) {
         // The priority is not lowered: commands would have to be refused for the archive to keep up.
         let runtime = &self.settings.runtime;
-        let mut pause = PAUSE_MIN;
+        let mut backoff = Backoff::new(PAUSE_MIN, PAUSE_MAX);
         let (mut session, mut saved) = (None, None);
         loop {
             let (told, bytes) = (self.control.told(), self.control.bytes());
@@ -160,12 +161,13 @@ impl Worker {
                 runtime.block_on(async {
                     // Flush requests shorten the pause, but not below the minimum.
                     let _ = timeout(PAUSE_MIN, self.control.until(|told| told.stops)).await;
-                    self.control.rest(pause - PAUSE_MIN, told, u64::MAX).await;
+                    self.control
+                        .rest(backoff.advance() - PAUSE_MIN, told, u64::MAX)
+                        .await;
                 });
-                pause = (pause * 2).min(PAUSE_MAX);
                 continue;
             }
-            pause = PAUSE_MIN;
+            backoff.reset();
             self.shown.whole_bytes.store(bytes, Ordering::Relaxed);
             let (interval, enough) = match told.leads {
                 true => (

@@ -7,6 +7,7 @@ use std::time::Duration;
 use skep_backup::testkit::Bug;
 use skep_backup::{BackupId, ScheduledBackup};
 use skep_blob::BlobRef;
+use skep_system::backoff::Backoff;
 use skep_system::clock::now_ms;
 use skep_system::shutdown;
 use tokio::sync::watch;
@@ -112,7 +113,7 @@ impl<C: Cluster> Keeper<C> {
                 }
                 self.troubles = self.troubles.saturating_add(1);
                 self.shown.fails(self.troubles);
-                FAILED_PAUSE_MAX.min(FAILED_PAUSE * (1 << self.troubles.min(16)))
+                Backoff::new(FAILED_PAUSE, FAILED_PAUSE_MAX).after(self.troubles)
             }
         }
     }

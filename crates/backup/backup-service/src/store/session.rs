@@ -15,6 +15,7 @@ use skep_backup::history::{WriterSession, read_owner};
 use skep_backup::testkit::Bug;
 use skep_backup::{BackupError, RetryPolicy, StoreOwner};
 use skep_blob::BlobRef;
+use skep_protocol::quorum;
 use skep_system::clock::process_nonce;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -355,7 +356,7 @@ impl Sessions {
         session: &WriterSession,
         peers: &[Option<WriterStatus>],
     ) -> Result<bool, ClaimError> {
-        let is_quorum = peers.len() + 1 > claim.cluster_size as usize / 2;
+        let is_quorum = quorum::is_majority(peers.len() + 1, claim.cluster_size as usize);
         if self.is_isolated() || peers.iter().flatten().any(|peer| peer.is_isolated) {
             return Err(self.isolate(is_quorum));
         }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use skep_backup::RestoreError;
 use skep_backup::history::{Goal, Next, Planner};
 use skep_backup::journal::{Cursor, Stride};
+use skep_system::backoff::Backoff;
 use tokio::time::{Instant, timeout};
 
 use super::follower::{Caller, Change, Follower, View};
@@ -18,19 +19,20 @@ use super::status::Phase;
 
 /// Spaces out attempts.
 #[derive(Default)]
-struct Backoff {
-    pause: Duration,
+struct Attempts {
+    failures: u32,
     until: Option<Instant>,
 }
 
-impl Backoff {
+impl Attempts {
     fn is_due(&self) -> bool {
         self.until <= Some(Instant::now())
     }
 
     fn defer(&mut self, longest: Duration) {
-        self.pause = (self.pause * 2).max(POLL_INTERVAL).min(longest);
-        self.until = Some(Instant::now() + self.pause);
+        let pause = Backoff::new(POLL_INTERVAL, longest).after(self.failures);
+        self.failures = self.failures.saturating_add(1);
+        self.until = Some(Instant::now() + pause);
     }
 }
 
@@ -57,11 +59,11 @@ struct Poller<'a> {
     stride: Stride,
     changed_at: Instant,
     gap_since: Option<Instant>,
-    rebases: Backoff,
+    rebases: Attempts,
     /// Why the last rebase failed.
     failure: Option<String>,
-    repairs: Backoff,
-    heartbeats: Backoff,
+    repairs: Attempts,
+    heartbeats: Attempts,
     pulse: Pulse,
     /// The last progress or search for a stalled partition, and what that has found.
     stall: (Instant, Option<String>),
@@ -87,10 +89,10 @@ impl Follower {
             stride: Stride::Normal,
             changed_at: Instant::now(),
             gap_since: None,
-            rebases: Backoff::default(),
+            rebases: Attempts::default(),
             failure: None,
-            repairs: Backoff::default(),
-            heartbeats: Backoff::default(),
+            repairs: Attempts::default(),
+            heartbeats: Attempts::default(),
             pulse: Pulse::default(),
             stall: (Instant::now(), None),
         };
@@ -320,7 +322,7 @@ impl Poller<'_> {
         self.failure = loaded.as_ref().err().map(problems::of_error);
         match loaded {
             Ok(Some(is_applied)) => {
-                (self.rebases, self.stride) = (Backoff::default(), Stride::Normal);
+                (self.rebases, self.stride) = (Attempts::default(), Stride::Normal);
                 return Ok(self.stepped(is_applied));
             }
             Ok(None) => self.rebases.defer(SLOW_POLL_INTERVAL),

@@ -6,6 +6,7 @@ use futures::future::join_all;
 use skep_admin::RequestError;
 use skep_admin::layout::{Layout, PARTITIONS_MAX};
 use skep_admin::standby_steps::{Point, Report, Step};
+use skep_protocol::quorum;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::sites::cluster::Peers;
@@ -100,8 +101,9 @@ impl<'a> Quorum<'a> {
     /// The first partition of whose replicas no majority has this property.
     pub(super) fn short_of(&self, counts: impl Fn(&Report) -> bool) -> Option<u32> {
         let counts = |id: &&u32| self.reports.get(id).is_some_and(&counts);
-        let is_short =
-            |replicas: &Vec<u32>| replicas.iter().filter(counts).count() * 2 <= replicas.len();
+        let is_short = |replicas: &Vec<u32>| {
+            !quorum::is_majority(replicas.iter().filter(counts).count(), replicas.len())
+        };
         let mut all = self.layout.placement.iter();
         all.find_map(|(partition, replicas)| is_short(replicas).then_some(*partition))
     }

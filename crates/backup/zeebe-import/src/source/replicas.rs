@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use crate::rocksdb::Database;
 use serde::Deserialize;
+use skep_protocol::quorum;
 
 use super::log::{self, LogEnd};
 use super::metadata;
@@ -204,7 +205,7 @@ fn proof_by_logs(
     }
     let problem = if complete == 0 {
         "its log is missing or incomplete, or lacks its .conf, .meta or .lock file".to_owned()
-    } else if complete <= count / 2 {
+    } else if !quorum::is_majority(complete, count) {
         format!("the logs of only {complete} of its {count} replicas are given")
     } else if logs.iter().all(|log| log.position < position) {
         format!("its log ends before position {position}")

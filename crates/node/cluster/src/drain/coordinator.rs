@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use prost::Message as _;
 use skep_config::Layout;
+use skep_protocol::quorum;
 use skep_protocol::{CutId, Feature, Fence, NodeId};
 use thiserror::Error;
 use tokio::time::{Instant, sleep, timeout};
@@ -246,7 +247,7 @@ impl<'a> Drain<'a> {
         let replicas = self.layout.replicas(partition);
         let connected = replicas.iter().filter_map(|node| self.answers.get(node));
         let counted = connected.filter(|answer| counts(answer.as_ref().map(Answer::phase)));
-        counted.count() > replicas.len() / 2
+        quorum::is_majority(counted.count(), replicas.len())
     }
 
     /// The state of every partition.

@@ -2,6 +2,7 @@
 
 use skep_admin::members::LostQuorum;
 use skep_config::BrokerConfig;
+use skep_protocol::quorum;
 
 use super::report::{Content, Replica, Reports};
 
@@ -27,7 +28,7 @@ pub(super) fn stop_obstacles(config: &BrokerConfig, reports: &Reports, broker: u
 
 impl Group {
     pub fn quorum(&self) -> usize {
-        self.brokers.len() / 2 + 1
+        quorum::majority(self.brokers.len())
     }
 
     fn stop_obstacle(&self, reports: &Reports, broker: u32) -> Option<String> {

@@ -6,6 +6,7 @@ use futures::future::join_all;
 use skep_admin::members::{LostQuorum, QuorumRecovery};
 use skep_admin::{RecoverCluster, Reply, RequestError};
 use skep_protocol::PartitionId;
+use skep_protocol::quorum;
 use skep_raft::EntryId;
 use skep_system::clock::now_ms;
 use tokio::time::{Instant, sleep, timeout};
@@ -188,7 +189,7 @@ impl Membership {
             let replicas = self.config.cluster.replicas(*partition_id).len();
             let hint = match absent.len() {
                 0 => return None,
-                count if count * 2 >= replicas => "",
+                count if !quorum::survives(count, replicas) => "",
                 _ if force => return None,
                 _ => ", or continue without them with --force",
             };

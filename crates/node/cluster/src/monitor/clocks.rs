@@ -1,5 +1,6 @@
 //! Decides which of the brokers' clocks is right.
 
+use skep_protocol::quorum;
 use skep_system::cluster_clock::TOLERANCE_MS;
 
 /// A broker's clock, at a moment that all readings share.
@@ -35,7 +36,7 @@ pub(super) fn judge(own: Reading, others: &[Reading], cluster_size: usize) -> Ve
             )
         })
         .unwrap_or(&own);
-    let has_majority = support(best) > cluster_size / 2;
+    let has_majority = quorum::is_majority(support(best), cluster_size);
     Verdict {
         time_ms: best.time_ms,
         has_majority,

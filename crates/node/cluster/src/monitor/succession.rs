@@ -4,6 +4,7 @@
 //! balance. A fault that all replicas share moves nothing.
 
 use skep_protocol::NodeId;
+use skep_protocol::quorum;
 
 use crate::vitals::Vitals;
 
@@ -59,7 +60,7 @@ pub(super) fn successor(
     others: &[Candidate<'_>],
     replicas: &[u32],
 ) -> Option<(NodeId, Reason)> {
-    let quorum = replicas.len() / 2 + 1;
+    let quorum = quorum::majority(replicas.len());
     let rank = |one: &&Candidate<'_>| (one.handicap(), one.node.0 != replicas[0], one.leaderships);
     // Unless the faster ones have a quorum of their own, commits would still wait for this one.
     let faster = others.iter().filter(|other| own.is_slower_than(other));

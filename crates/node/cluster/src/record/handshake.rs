@@ -12,6 +12,7 @@ use bytes::Bytes;
 use prost::Message;
 use skep_data_dir::ownership::Ownership;
 use skep_protocol::NodeId;
+use skep_protocol::quorum;
 
 /// The message from a broker that was connected to: `docs/internals/formats/data-owner.md`.
 #[derive(Clone, PartialEq, Message)]
@@ -106,7 +107,7 @@ impl PeerIdentities {
         let counted = foreign
             .iter()
             .filter(|(node, knows_this)| **knows_this || members.contains(&node.0));
-        counted.count() * 2 > members.len().saturating_sub(1)
+        quorum::is_majority(counted.count(), members.len().saturating_sub(1))
     }
 }
 

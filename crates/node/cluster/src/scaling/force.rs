@@ -9,6 +9,7 @@ use futures::future::join_all;
 use skep_admin::record::ClusterRecord;
 use skep_admin::scaling::Operation;
 use skep_protocol::PartitionId;
+use skep_protocol::quorum;
 use skep_raft::EntryId;
 use skep_system::clock::now_ms;
 use tracing::warn;
@@ -38,7 +39,9 @@ impl Scaling {
         let remaining = survivors
             .iter()
             .filter(|it| voters.contains(&u64::from(**it)));
-        if remaining.count() * 2 > voters.len() || self.router.view.leader(id).is_some() {
+        if quorum::is_majority(remaining.count(), voters.len())
+            || self.router.view.leader(id).is_some()
+        {
             return None;
         }
         let ask = |&broker: &u32| async move {

@@ -24,6 +24,7 @@ use skep_protocol::{
 };
 use skep_raft::Subscription;
 use skep_state::View;
+use skep_system::backoff::Backoff;
 use skep_system::clock::now_ms;
 use tracing::{error, info, warn};
 
@@ -111,14 +112,18 @@ impl Feeding {
 
     fn run(&self) {
         skep_governor::lower_thread_priority(NICENESS);
-        let mut pause = RETRY_MIN;
+        let mut backoff = Backoff::new(RETRY_MIN, RETRY_MAX);
         let mut anew = false;
         loop {
             let begun = Instant::now();
             let fed = catch_unwind(AssertUnwindSafe(|| self.feed(anew)));
             if begun.elapsed() > RETRY_MAX {
-                pause = RETRY_MIN;
+                backoff.reset();
             }
+            let pause = match self.others.is_learner() {
+                true => backoff.pause().min(LEARNER_RETRY_MAX),
+                false => backoff.pause(),
+            };
             let fault = match fed {
                 Ok(Ok(())) => return,
                 Ok(Err(_)) if self.is_stopping() && self.shown.index().is_none() => return,
@@ -145,10 +150,7 @@ impl Feeding {
             if self.backlog.feed.stops_within(pause) {
                 return;
             }
-            pause = (pause * 2).min(match self.others.is_learner() {
-                true => LEARNER_RETRY_MAX,
-                false => RETRY_MAX,
-            });
+            backoff.advance();
         }
     }
 

@@ -7,6 +7,7 @@ use skep_exporter::{Orders, Phase, SinkKind};
 use skep_index::IndexError;
 use skep_index::export::{Changes, Notes, ReplicationError, Replicator, Step};
 use skep_protocol::Position;
+use skep_system::backoff::Backoff;
 use tracing::{debug, error, info, warn};
 
 use super::history::Timelines;
@@ -47,7 +48,7 @@ impl Driver {
     /// Exports until the feed is stopped.
     pub fn run(mut self) {
         skep_governor::lower_thread_priority(NICENESS);
-        let (mut retry, mut checked) = (RETRY_MIN, Instant::now());
+        let (mut backoff, mut checked) = (Backoff::new(RETRY_MIN, RETRY_MAX), Instant::now());
         let mut orders = self.seen.feed.orders();
         while !orders.stopping {
             let checks = checked.elapsed() >= CHECK_INTERVAL;
@@ -65,8 +66,9 @@ impl Driver {
                 Err("an internal check has failed; see the broker's log".to_owned())
             });
             self.set_failure(round.as_ref().err());
-            let pause = *round.as_ref().unwrap_or(&retry);
-            retry = round.map_or((retry * 2).min(RETRY_MAX), |_| RETRY_MIN);
+            let pause = round
+                .inspect(|_| backoff.reset())
+                .unwrap_or_else(|_| backoff.advance());
             orders = self.seen.feed.await_orders(orders, pause);
         }
     }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use skep_admin::layout::{BROKERS_MAX, Layout, PARTITIONS_MAX};
 use skep_admin::record::ClusterRecord;
 use skep_admin::scaling::{Brokers, Goal, Operation, Plan};
+use skep_protocol::quorum;
 
 use super::placement::{Target, place};
 use super::steps::{apply, apply_forced};
@@ -274,7 +275,7 @@ fn check_quorums(plan: &Plan, facts: &Facts) -> Result<(), PlanError> {
     let check = |layout: &Layout, partition: u32| {
         let voters = layout.replicas(partition);
         let absent = Vec::from_iter(voters.iter().copied().filter(is_absent));
-        match absent.len() * 2 < voters.len() {
+        match quorum::survives(absent.len(), voters.len()) {
             true => Ok(()),
             false => Err(Conflict(format!(
                 "Partition {partition} would have no quorum without brokers {absent:?}, which are not connected. {FORCE_HINT}"
@@ -293,7 +294,9 @@ fn check_quorums(plan: &Plan, facts: &Facts) -> Result<(), PlanError> {
             Operation::BrokerRemove { broker } => {
                 apply(&mut layout, operation);
                 let absent = Vec::from_iter(layout.brokers.iter().copied().filter(is_absent));
-                if facts.connected.contains(&broker) && absent.len() * 2 >= layout.brokers.len() {
+                if facts.connected.contains(&broker)
+                    && !quorum::survives(absent.len(), layout.brokers.len())
+                {
                     return Err(Conflict(format!(
                         "Without broker {broker}, the cluster would have no quorum, because brokers {absent:?} are not connected. Start or remove them first"
                     )));
@@ -393,7 +396,7 @@ pub fn plan_forced(
                 "No remaining broker has the data of partition {partition}. Start one of the brokers {all:?} with its volume, or restore a backup"
             )));
         }
-        if is_counted && brokers.len() * 2 <= all.len() {
+        if is_counted && !quorum::is_majority(brokers.len(), all.len()) {
             unsafe_partitions.push(partition);
         }
         let is_unsettled = running.is_some_and(|it| {

@@ -11,6 +11,7 @@ use skep_admin::{LogEvidence, WriterStatus};
 use skep_backup::history::{Cause, Recorded, Rollback, Tips, WriterSession, publish_key_floor};
 use skep_backup::{BackupError, ChunkHash, RetryPolicy};
 use skep_blob::{BlobError, BlobErrorKind, BlobRef, Guard, GuardedStore};
+use skep_system::backoff::Backoff;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{debug, warn};
 
@@ -351,7 +352,7 @@ impl OwnedStore {
     }
 
     async fn pursue(&self, sessions: &Sessions) {
-        let mut pause = QUORUM_PAUSE;
+        let mut backoff = Backoff::new(QUORUM_PAUSE, CHECK_INTERVAL);
         while self.superseded.get().is_none() {
             let attempt = async {
                 match timeout(REGISTER_TIMEOUT, sessions.read(WRITE_WINDOW)).await {
@@ -368,13 +369,13 @@ impl OwnedStore {
             let retry = async {
                 match is_established {
                     true => std::future::pending().await,
-                    false => drop(timeout(pause, self.peer_is_member()).await),
+                    false => drop(timeout(backoff.pause(), self.peer_is_member()).await),
                 }
             };
             tokio::select! {
                 biased;
-                () = self.continuity.changed.notified() => pause = QUORUM_PAUSE,
-                () = retry => pause = CHECK_INTERVAL.min(pause * 2),
+                () = self.continuity.changed.notified() => backoff.reset(),
+                () = retry => { backoff.advance(); }
             }
         }
         sessions.conclude(Standing::Unavailable);
