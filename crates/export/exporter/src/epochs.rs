@@ -207,6 +207,25 @@ impl Epochs {
         }
     }
 
+    /// The position up to which both logs are known to be equal.
+    pub fn common_prefix(&self, other: &Epochs) -> Option<i64> {
+        self.0.iter().rev().find_map(|ours| {
+            let theirs = other.0.iter().find(|theirs| theirs.begins_like(ours))?;
+            Some(ours.last.min(theirs.last))
+        })
+    }
+
+    /// Whether this log had the position before the other one began its last epoch.
+    pub fn had_before(&self, position: i64, other: &Epochs) -> bool {
+        let ours = self.0.iter().rfind(|span| span.first <= position);
+        ours.zip(other.0.last())
+            .is_some_and(|(ours, theirs)| match ours.ended {
+                // The time of its latest batch is unknown.
+                i64::MAX => ours.began < theirs.began,
+                ended => ended < theirs.began,
+            })
+    }
+
     /// The stored form: five numbers for each epoch, and for each election with positions of 0.
     pub fn to_numbers(&self) -> Vec<i64> {
         let numbers = |span: &Span| [span.epoch, span.first, span.last, span.began, span.ended];

@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
+use skep_exporter::Reduction;
 
 use crate::document::Extent;
 use crate::limits::REDUCED_BYTES_MAX;
 use crate::templates::USERS_JSON;
-
-type Fields = BTreeMap<String, Box<RawValue>>;
 
 /// Fields that no mapping may lack: readers and lookups depend on them.
 const ESSENTIAL: [&str; 6] = [
@@ -76,36 +75,10 @@ pub(crate) fn omit(json: &[u8], paths: &[&str], is_lossy: &mut bool) -> Option<B
 
 /// The record in a reduced extent, marked as such.
 pub(crate) fn reduce(json: &[u8], extent: Extent) -> Vec<u8> {
-    const VALUE: &[u8] = br#","value":{"#;
-    // The value is the last field. Splitting there works even if users' JSON in it is invalid.
-    let at = json
-        .windows(VALUE.len())
-        .position(|part| part == VALUE)
-        .expect("a record has a value");
-    let mut record = shorten(&[&json[..at], b"}"].concat());
-    let value = match extent {
-        Extent::Header => Fields::new(),
-        _ => shorten(&json[at + VALUE.len() - 1..json.len() - 1]),
+    let reduction = Reduction {
+        field_bytes_max: REDUCED_BYTES_MAX,
+        emptied: &USERS_JSON,
+        keeps_value: !matches!(extent, Extent::Header),
     };
-    record.insert("value".to_owned(), raw(&value));
-    record.insert("reduced".to_owned(), raw(&true));
-    raw(&record).get().into()
-}
-
-fn shorten(object: &[u8]) -> Fields {
-    let mut fields: Fields = serde_json::from_slice(object).unwrap_or_default();
-    for (name, value) in &mut fields {
-        if value.get().len() <= REDUCED_BYTES_MAX && !USERS_JSON.contains(&name.as_str()) {
-            continue;
-        }
-        *value = match serde_json::from_str::<String>(value.get()) {
-            // Readers decode these, so a part would be invalid.
-            Ok(_) if name == "value" || name == "decisionOutput" => raw(&"null"),
-            Ok(_) if name == "resource" => raw(&""),
-            Ok(text) => raw(&&text[..text.floor_char_boundary(REDUCED_BYTES_MAX)]),
-            Err(_) if value.get().starts_with('[') => raw(&[(); 0]),
-            Err(_) => raw(&Fields::new()),
-        };
-    }
-    fields
+    reduction.apply(json)
 }

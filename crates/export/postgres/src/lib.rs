@@ -10,7 +10,6 @@
 //!
 //! **Absent on purpose**: records, the choice of rows to send, and retries.
 
-mod ancestry;
 mod certificate;
 mod connection;
 mod error;

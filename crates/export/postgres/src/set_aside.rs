@@ -4,10 +4,10 @@
 //! - A row leaves these tables only by returning, by a user's deletion, or by retention.
 //! - A row returns only to a history that has its last change.
 
+use skep_exporter::Epochs;
 use skep_index::export::{Checkpoint, Resync, RowTable};
 use tokio_postgres::types::Type;
 
-use crate::ancestry::Spans;
 use crate::connection::Parameter;
 use crate::error::Error;
 use crate::migrations;
@@ -25,7 +25,7 @@ pub struct SetAside<'a>(Partition<'a>);
 struct Set {
     id: i64,
     position: i64,
-    epochs: Spans,
+    epochs: Epochs,
 }
 
 impl<'a> SetAside<'a> {
@@ -51,7 +51,7 @@ impl<'a> SetAside<'a> {
             Ok(Set {
                 id: row.try_get(0)?,
                 position: row.try_get(1)?,
-                epochs: Spans::from_numbers(&row.try_get::<_, Vec<i64>>(2)?),
+                epochs: Epochs::from_numbers(&row.try_get::<_, Vec<i64>>(2)?),
             })
         };
         rows.iter().map(set).collect()
@@ -133,10 +133,10 @@ impl<'a> SetAside<'a> {
     /// Moves back the rows whose last change is part of the present history, unless it has a
     /// later version of them.
     pub fn bring_back(self, present: &Checkpoint) -> Result<(), Error> {
-        let epochs = Spans::from_numbers(&present.epochs.to_numbers());
+        let epochs = &present.epochs;
         let replaced = self.for_replaced()?;
         for set in self.sets()? {
-            let Some(agreed) = epochs.agreement(&set.epochs) else {
+            let Some(agreed) = epochs.common_prefix(&set.epochs) else {
                 continue;
             };
             // A row without a position may have changed at any time.
@@ -166,9 +166,9 @@ impl<'a> SetAside<'a> {
 
     /// Applies a purge. A resynchronization repeats old purges, which spare later histories.
     pub fn purge(self, position: i64, present: &Checkpoint) -> Result<(), Error> {
-        let epochs = Spans::from_numbers(&present.epochs.to_numbers());
+        let epochs = &present.epochs;
         for set in self.sets()? {
-            if epochs.precedes(position, &set.epochs) {
+            if epochs.had_before(position, &set.epochs) {
                 continue;
             }
             let rows = format!("set_aside_id = {}", set.id);

@@ -3,13 +3,14 @@
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use skep_exporter::Reduction;
 use skep_exporter::{ExportError, Exported, Exporter, Filter, Mark};
 use skep_protocol::{Intent, Need, PartitionId, RecordType, TimelineName, ValueType};
 use tracing::warn;
 
 use crate::batch::{Batch, BatchId, Entry};
+use crate::limits::FIELD_BYTES;
 use crate::limits::{ACKNOWLEDGED_MAX, REQUESTS_PER_FLUSH};
-use crate::reduction::reductions;
 use crate::{BatchLimits, Destination, SendError};
 
 /// Whose records an exporter gets.
@@ -252,4 +253,18 @@ impl Exporter for PushExporter {
     fn take_skipped(&mut self) -> u64 {
         std::mem::take(&mut self.reduced)
     }
+}
+
+/// Ever smaller forms of a record: long fields are cut, and at last the value is empty.
+fn reductions(json: &[u8]) -> impl Iterator<Item = Vec<u8>> {
+    let [long, short] = FIELD_BYTES;
+    let forms = [(long, true), (short, true), (short, false)].into_iter();
+    forms.map(move |(field_bytes_max, keeps_value)| {
+        Reduction {
+            field_bytes_max,
+            emptied: &[],
+            keeps_value,
+        }
+        .apply(json)
+    })
 }

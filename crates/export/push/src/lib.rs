@@ -14,7 +14,6 @@ mod destination;
 mod exporter;
 pub mod kafka;
 mod limits;
-mod reduction;
 mod runtime;
 pub mod webhook;
 
