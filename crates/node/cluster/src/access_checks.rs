@@ -13,8 +13,7 @@ use skep_protocol::values::check;
 use skep_transport::GATEWAY_MIN;
 use tracing::{error, warn};
 
-/// Version and kind of a declaration.
-const HEADER: [u8; 2] = [1, 10];
+use crate::request_kind::RequestKind;
 
 /// The bit and the setting of each check.
 const SETTINGS: [(u8, &str); 2] = [
@@ -71,7 +70,10 @@ fn refusal(settings: &str) -> String {
 
 /// The checks in a declaration; `None` for any other payload.
 pub(crate) fn declared_in(payload: &[u8]) -> Option<u8> {
-    payload.strip_prefix(&HEADER)?.first().copied()
+    match RequestKind::decode(payload)? {
+        (RequestKind::AccessChecks, body) => body.first().copied(),
+        _ => None,
+    }
 }
 
 impl AccessChecks {
@@ -120,7 +122,7 @@ impl AccessChecks {
     }
 
     pub(crate) fn declaration(&self) -> Bytes {
-        vec![HEADER[0], HEADER[1], self.own | FOLLOWS_RECORD].into()
+        RequestKind::AccessChecks.encode(&[self.own | FOLLOWS_RECORD])
     }
 
     /// Records the checks of a node, and logs a difference once per connection.

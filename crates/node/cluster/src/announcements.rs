@@ -11,9 +11,6 @@ use tokio::sync::watch;
 
 use crate::topology::ClusterView;
 
-/// Version and kind of the request: `docs/internals/formats/cluster-record.md`.
-pub(crate) const HEADER: [u8; 2] = [1, 113];
-
 /// Where a broker has its layout from, the most reliable last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
@@ -148,9 +145,9 @@ impl Layouts {
             && !state.best_heard().is_some_and(is_later)
     }
 
-    /// Answers an announcement; `None` for another request.
+    /// Answers an announcement.
     pub(crate) fn answer(&self, view: &ClusterView, from: NodeId, request: &[u8]) -> Option<Bytes> {
-        let heard = serde_json::from_slice(request.strip_prefix(&HEADER)?).ok();
+        let heard = serde_json::from_slice(request).ok();
         self.0.send_modify(|state| {
             if let Some(contact) = state.contacts.get_mut(&from) {
                 contact.heard = heard;

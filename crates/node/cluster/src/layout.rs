@@ -17,7 +17,8 @@ use skep_transport::RequestError;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
-use crate::announcements::{Announcement, HEADER, Source};
+use crate::announcements::{Announcement, Source};
+use crate::request_kind::RequestKind;
 use crate::router::Router;
 
 const ASK_TIMEOUT: Duration = Duration::from_secs(3);
@@ -217,8 +218,8 @@ pub(crate) async fn announce(router: &Router) {
 async fn exchange(router: &Router, node: NodeId, connection: u64) -> u64 {
     let state = &router.nodes.layouts.0;
     let own = state.borrow().own.clone();
-    let request = [&HEADER[..], &serde_json::to_vec(&own).unwrap_or_default()].concat();
-    let answer = router.nodes.ask_member(node, request.into(), ASK_TIMEOUT);
+    let request = RequestKind::Layout.encode(&serde_json::to_vec(&own).unwrap_or_default());
+    let answer = router.nodes.ask_member(node, request, ASK_TIMEOUT);
     let answer = match answer.await {
         Ok(bytes) => Some(bytes),
         Err(RequestError::Refused { .. }) => None,

@@ -26,6 +26,7 @@ pub mod peers;
 pub mod protection;
 pub mod record;
 mod remote_waits;
+pub mod request_kind;
 pub mod requests;
 mod rights_cache;
 pub mod roll_call;

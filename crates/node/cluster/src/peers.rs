@@ -40,6 +40,7 @@ use crate::drain::{participant, wire};
 use crate::local_partitions::LocalPartitions;
 use crate::record::handshake::{self, PeerIdentities};
 use crate::record::level3::UnaskedBrokers;
+use crate::request_kind::RequestKind;
 use crate::rights_cache::UNKNOWN_RIGHTS;
 use crate::roll_call;
 use crate::roll_call::Standing;
@@ -381,6 +382,38 @@ impl NodeHandler {
         self.nodes.upgrade()?.membership.get()?.upgrade()
     }
 
+    /// Answers a request about this node as a whole, if it can.
+    fn answer_node(
+        &self,
+        from: NodeId,
+        request: &Bytes,
+    ) -> Option<BoxFuture<'static, Result<Bytes, String>>> {
+        let (kind, body) = RequestKind::decode(request)?;
+        let nodes = self.nodes.upgrade()?;
+        let ready = |answer| Some(std::future::ready(Ok(answer)).boxed());
+        match kind {
+            // It travels on the channel of the commands, which it has to precede.
+            RequestKind::AccessChecks => None,
+            RequestKind::Layout | RequestKind::Survey if from >= GATEWAY_MIN => None,
+            RequestKind::Layout => ready(nodes.layouts.answer(&self.view, from, body)?),
+            RequestKind::Survey => nodes.scaling.get()?.upgrade()?.answer_survey(body),
+            RequestKind::Record => Some(self.answer_record(from, request.slice_ref(body))),
+            RequestKind::Vitals => ready(self.local.observations.answer(from, body)?),
+            RequestKind::MemberReport => self.membership()?.serve(body),
+            RequestKind::RollCall => ready(roll_call::answer(
+                nodes.standing.get()?,
+                &self.local.partitions,
+            )),
+            RequestKind::Drain => {
+                let (local, request) = (Arc::clone(&self.local), wire::Request::decode(body).ok()?);
+                Some(Box::pin(async move {
+                    let answer = participant::answer(&local, from, false, &request).await;
+                    Ok(answer.encode_to_vec().into())
+                }))
+            }
+        }
+    }
+
     /// Answers what a gateway asks for its clients.
     fn answer_client(
         &self,
@@ -572,55 +605,26 @@ impl Handler for NodeHandler {
             self.checks.record(from, checks);
             return std::future::ready(Ok(self.checks.declaration())).boxed();
         }
-        if channel == NEWS
-            && let Some(answer) = self.answer_layout(from, &payload)
-        {
-            return answer;
-        }
         if let Some(reason) = self.checks.refusal_of(from) {
             return async { Err(reason) }.boxed();
         }
-        if channel == CONSENSUS {
-            return self.answer_raft(from, &payload);
-        }
-        if channel == NEWS && crate::record::wire::is_request(&payload) {
-            return self.answer_record(from, payload);
-        }
-        if channel == CONTENT {
-            let nodes = self.nodes.upgrade();
-            let Some(transfers) = nodes.and_then(|nodes| nodes.transfers.get().cloned()) else {
-                return async { Err("no snapshot is offered here".to_owned()) }.boxed();
-            };
-            return async move {
-                let answer = serve::answer(&transfers, payload).await;
-                answer.map_err(|error| error.to_string())
+        let refuse = |reason: &str| std::future::ready(Err(reason.to_owned())).boxed();
+        match channel {
+            CONSENSUS => self.answer_raft(from, &payload),
+            CONTENT => {
+                let nodes = self.nodes.upgrade();
+                let Some(transfers) = nodes.and_then(|nodes| nodes.transfers.get().cloned()) else {
+                    return refuse("no snapshot is offered here");
+                };
+                Box::pin(async move {
+                    let answer = serve::answer(&transfers, payload).await;
+                    answer.map_err(|error| error.to_string())
+                })
             }
-            .boxed();
+            NEWS => self.answer_node(from, &payload).unwrap_or_else(|| {
+                refuse("the node does not know this request, is not a broker, or is stopping")
+            }),
+            _ => self.answer_client(from, &payload),
         }
-        if channel == NEWS {
-            if let Some(answer) = self.local.observations.answer(from, &payload) {
-                return std::future::ready(Ok(answer)).boxed();
-            }
-            if let Some(answer) = self.membership().and_then(|it| it.serve(&payload)) {
-                return answer;
-            }
-            if let Some(request) = wire::Request::from_bytes(&payload) {
-                let local = Arc::clone(&self.local);
-                return async move {
-                    let answer = participant::answer(&local, from, false, &request).await;
-                    Ok(answer.encode_to_vec().into())
-                }
-                .boxed();
-            }
-            let nodes = self.nodes.upgrade();
-            let standing = nodes.as_ref().and_then(|nodes| nodes.standing.get());
-            let answer = match standing {
-                Some(standing) => roll_call::answer(&payload, standing, &self.local.partitions)
-                    .ok_or_else(|| "the question is not known here".to_owned()),
-                None => Err("the node is not a broker, or is stopping".to_owned()),
-            };
-            return async { answer }.boxed();
-        }
-        self.answer_client(from, &payload)
     }
 }

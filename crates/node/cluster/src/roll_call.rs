@@ -16,10 +16,8 @@ use prost::Message;
 use skep_data_dir::ownership::Ownership;
 
 use crate::partition::{Partition, Partitions};
+use crate::request_kind::RequestKind;
 
-const VERSION: u8 = 1;
-/// The type of the only question. Requests on other channels have lower numbers.
-const QUESTION: u8 = 64;
 /// Timeout for an answer.
 pub const ASK_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -57,14 +55,11 @@ impl Answer {
 
 /// The question to another broker.
 pub fn question() -> Bytes {
-    Bytes::from_static(&[VERSION, QUESTION])
+    RequestKind::RollCall.encode(&[])
 }
 
-/// Answers the question of another broker; `None` if this release does not support it.
-pub fn answer(question: &[u8], standing: &Standing, partitions: &Partitions) -> Option<Bytes> {
-    if question.get(..2) != Some(&[VERSION, QUESTION]) {
-        return None;
-    }
+/// Answers the question of another broker.
+pub fn answer(standing: &Standing, partitions: &Partitions) -> Bytes {
     let answer = match standing {
         Standing::Misfit(reason) => Answer {
             misfit: reason.clone(),
@@ -84,7 +79,7 @@ pub fn answer(question: &[u8], standing: &Standing, partitions: &Partitions) -> 
             }
         }
     };
-    Some(answer.encode_to_vec().into())
+    answer.encode_to_vec().into()
 }
 
 /// The answers of other brokers; `None` for a release that does not support the question.

@@ -15,8 +15,8 @@ use skep_protocol::{NodeId, PartitionId};
 use skep_system::clock::now_ms;
 use skep_system::disk::Space;
 
-/// Version and kind of a request.
-const HEADER: [u8; 2] = [1, 120];
+use crate::request_kind::RequestKind;
+
 /// Vitals of this age say nothing any more.
 const AGE_MAX: Duration = Duration::from_secs(5);
 
@@ -142,9 +142,9 @@ impl Observations {
         all
     }
 
-    /// Answers a request for this node's vitals; `None` if it is of another kind.
+    /// Answers a request for this node's vitals; `None` if it is malformed.
     pub(crate) fn answer(&self, from: NodeId, request: &[u8]) -> Option<Bytes> {
-        let round_trip_ms = u16::from_le_bytes(*request.strip_prefix(&HEADER)?.first_chunk()?);
+        let round_trip_ms = u16::from_le_bytes(*request.first_chunk()?);
         let mut observed = self.lock();
         observed
             .round_trips
@@ -176,5 +176,5 @@ impl Observations {
 /// A request for vitals, with the duration of the last one.
 pub(crate) fn request(round_trip: Duration) -> Bytes {
     let millis = u16::try_from(round_trip.as_millis()).unwrap_or(u16::MAX);
-    [HEADER, millis.to_le_bytes()].concat().into()
+    RequestKind::Vitals.encode(&millis.to_le_bytes())
 }

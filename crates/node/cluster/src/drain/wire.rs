@@ -6,8 +6,7 @@ use bytes::Bytes;
 use prost::Message;
 use skep_protocol::Fence;
 
-/// Version and kind of a request.
-const HEADER: [u8; 2] = [1, 74];
+use crate::request_kind::RequestKind;
 
 /// What a stopping broker currently asks of every broker. It replaces its earlier requests.
 #[derive(Clone, PartialEq, Message)]
@@ -29,12 +28,7 @@ pub struct Request {
 impl Request {
     /// Encodes the request with its header.
     pub fn to_bytes(&self) -> Bytes {
-        [&HEADER[..], &self.encode_to_vec()].concat().into()
-    }
-
-    /// Decodes a request; `None` for any other message.
-    pub fn from_bytes(bytes: &[u8]) -> Option<Request> {
-        Request::decode(bytes.strip_prefix(&HEADER)?).ok()
+        RequestKind::Drain.encode(&self.encode_to_vec())
     }
 }
 

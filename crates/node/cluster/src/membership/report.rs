@@ -9,8 +9,7 @@ use skep_backup::StoreOwner;
 use skep_data_dir::{EmptyStart, RestoreMarker};
 use skep_raft::{EntryId, RaftHandle};
 
-/// Version and type of a request.
-const HEADER: [u8; 2] = [1, 96];
+use crate::request_kind::RequestKind;
 
 /// A request to a connected broker, which answers with its report.
 #[derive(Clone, Serialize, Deserialize)]
@@ -28,11 +27,11 @@ pub(super) enum Request {
 
 impl Request {
     pub fn encode(&self) -> Bytes {
-        [&HEADER[..], &encode(self)].concat().into()
+        RequestKind::MemberReport.encode(&encode(self))
     }
 
     pub fn decode(bytes: &[u8]) -> Option<Request> {
-        serde_json::from_slice(bytes.strip_prefix(&HEADER)?).ok()
+        serde_json::from_slice(bytes).ok()
     }
 }
 

@@ -4,16 +4,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use skep_protocol::NodeId;
-use skep_transport::{GATEWAY_MIN, Shape, Transport};
+use skep_transport::{Shape, Transport};
 
 use super::{NodeHandler, Peers};
 
 /// Answers the broker that plans or executes a change.
 pub(crate) trait Surveyed: Send + Sync {
-    /// `None` if the request is of another kind.
+    /// `None` if the request is malformed.
     fn answer_survey(
         self: Arc<Self>,
         request: &[u8],
@@ -46,18 +45,5 @@ impl NodeHandler {
         self.nodes
             .upgrade()
             .is_some_and(|it| it.layouts.is_member(broker))
-    }
-
-    /// `None` if the request is of another kind.
-    pub(super) fn answer_layout(
-        &self,
-        from: NodeId,
-        request: &[u8],
-    ) -> Option<BoxFuture<'static, Result<Bytes, String>>> {
-        let nodes = self.nodes.upgrade().filter(|_| from < GATEWAY_MIN)?;
-        match nodes.layouts.answer(&self.view, from, request) {
-            Some(answer) => Some(std::future::ready(Ok(answer)).boxed()),
-            None => nodes.scaling.get()?.upgrade()?.answer_survey(request),
-        }
     }
 }

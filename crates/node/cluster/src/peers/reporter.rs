@@ -12,7 +12,7 @@ pub(crate) trait Reporter: Send + Sync {
     /// This broker's encoded report.
     fn introduction(&self) -> Bytes;
 
-    /// Executes a request of a connected broker; `None` if it is of another kind.
+    /// Executes a request of a connected broker; `None` if it is malformed.
     fn serve(self: Arc<Self>, request: &[u8]) -> Option<BoxFuture<'static, Result<Bytes, String>>>;
 
     /// Forgets the report of a broker whose connection has ended: it may return with other data.

@@ -3,21 +3,14 @@
 use bytes::Bytes;
 use skep_record::{Register, Request};
 
-/// Version and kind of a request.
-const HEADER: [u8; 2] = [1, 112];
-
-pub fn is_request(payload: &[u8]) -> bool {
-    payload.starts_with(&HEADER)
-}
+use crate::request_kind::RequestKind;
 
 pub fn encode(request: &Request) -> serde_json::Result<Bytes> {
-    let mut bytes = HEADER.to_vec();
-    serde_json::to_writer(&mut bytes, request)?;
-    Ok(bytes.into())
+    Ok(RequestKind::Record.encode(&serde_json::to_vec(request)?))
 }
 
 pub async fn answer(register: &Register, payload: &[u8]) -> serde_json::Result<Bytes> {
-    let request = serde_json::from_slice(payload.strip_prefix(&HEADER).unwrap_or_default())?;
+    let request = serde_json::from_slice(payload)?;
     Ok(serde_json::to_vec(&register.answer(request).await)?.into())
 }
 

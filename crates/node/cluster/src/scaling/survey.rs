@@ -16,9 +16,8 @@ use tokio::time::timeout;
 
 use super::{Scaling, Usage, zones};
 use crate::peers::Surveyed;
+use crate::request_kind::RequestKind;
 
-/// Version and kind of a request.
-const HEADER: [u8; 2] = [1, 114];
 /// An answer may need the sizes of many files.
 const ASK_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -68,7 +67,7 @@ impl Surveyed for Scaling {
         self: Arc<Self>,
         request: &[u8],
     ) -> Option<BoxFuture<'static, Result<Bytes, String>>> {
-        let question = serde_json::from_slice(request.strip_prefix(&HEADER)?).ok()?;
+        let question = serde_json::from_slice(request).ok()?;
         Some(Box::pin(async move {
             let answer = serde_json::to_vec(&self.answer(question).await);
             answer.map(Bytes::from).map_err(|error| error.to_string())
@@ -125,9 +124,9 @@ impl Scaling {
         if broker == self.config.node_id {
             return timeout(ASK_TIMEOUT, self.answer(question)).await.ok();
         }
-        let request = [&HEADER[..], &serde_json::to_vec(&question).ok()?].concat();
+        let request = RequestKind::Survey.encode(&serde_json::to_vec(&question).ok()?);
         let nodes = &self.router.nodes;
-        let answer = nodes.ask_member(NodeId(broker), request.into(), ASK_TIMEOUT);
+        let answer = nodes.ask_member(NodeId(broker), request, ASK_TIMEOUT);
         serde_json::from_slice(&answer.await.ok()?).ok()
     }
 
