@@ -11,12 +11,12 @@ use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use skep_dispatch::{
+    BrokerError, BrokerInfo, Brokers, Health, JobsAvailable, PartitionInfo, Role, Topology,
+};
 use skep_gateway::proto::CompleteJobRequest;
 use skep_gateway::proto::gateway_client::GatewayClient;
-use skep_gateway::{
-    BrokerError, BrokerInfo, Brokers, GatewayConfig, Health, JobsAvailable, PartitionInfo, Role,
-    Topology, serve,
-};
+use skep_gateway::{GatewayConfig, serve};
 use skep_protocol::preview::Preview;
 use skep_protocol::{Command, Key, NodeId, PartitionId, Rejection, ResponseResult};
 use skep_tls::{Listener, Protocol};

@@ -49,7 +49,7 @@ pub struct GatewayConfig {
     /// Where the secrets of jobs are.
     pub secrets: SecretStore,
     /// Memory and connections.
-    pub capacity: Arc<crate::Capacity>,
+    pub capacity: Arc<skep_dispatch::Capacity>,
     /// Metrics of calls.
     pub calls: Arc<CallStats>,
     /// Where requests of operators go; without it there are none.
@@ -103,7 +103,7 @@ impl Default for GatewayConfig {
             unowned_documents_need_hash: false,
             secrets: SecretStore::None,
             calls: Arc::default(),
-            capacity: crate::Capacity::new(Default::default()),
+            capacity: skep_dispatch::Capacity::new(Default::default()),
             operations: None,
         }
     }

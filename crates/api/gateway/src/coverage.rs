@@ -11,13 +11,13 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use skep_dispatch::{Brokers, JobsAvailable, Leader};
 use skep_protocol::access::JobScope;
 use skep_protocol::{Name, NodeId, Tenant};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{Notify, broadcast, oneshot};
 use tokio::time::sleep;
 
-use crate::brokers::{Brokers, JobsAvailable, Leader};
 use crate::limits::UNCOVERED_GRACE;
 
 /// Identifies a line: the requests that can get the same jobs.

@@ -3,12 +3,12 @@
 
 use prost::Message;
 use skep_auth::Denied;
+use skep_dispatch::BrokerError;
 use skep_protocol::access::Forbidden;
 use skep_protocol::{Command, Intent, PartitionId, Rejection, RejectionType, Tenant};
 use thiserror::Error;
 use tonic::{Code, Status};
 
-use crate::brokers::BrokerError;
 use crate::documents::DocumentError;
 use crate::limits::{STATUS_CAUSE_BYTES_MAX, STATUS_CAUSES_MAX, STATUS_TEXT_BYTES_MAX};
 

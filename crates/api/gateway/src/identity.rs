@@ -13,13 +13,13 @@ mod initial;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError, Weak};
 
+use skep_dispatch::Brokers;
 use skep_identity::{Checks, Directory, External, Initialization};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{info, warn};
 
 use self::initial::Initial;
-use crate::brokers::Brokers;
 use crate::failure::Failure;
 use crate::limits::{DIRECTORY_AGE_MAX, DIRECTORY_POLL_INTERVAL, DIRECTORY_READ_PAUSE};
 

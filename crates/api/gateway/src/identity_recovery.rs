@@ -4,13 +4,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use skep_dispatch::Brokers;
 use skep_identity::{ADMIN, Directory, Entry, Initialization, Kind, RECOVERY_ACTOR};
 use skep_protocol::access::IdSet;
 use skep_protocol::values::Identity;
 use skep_protocol::{Actor, ActorKind, IdentityIntent};
 use tokio::time::Instant;
 
-use crate::brokers::Brokers;
 use crate::failure::Failure;
 use crate::identity::DirectoryFeed;
 

@@ -2,11 +2,11 @@
 //!
 //! Owns the validation of requests, the choice of a partition, retries and timeouts of commands,
 //! long polling for jobs, and the mapping of every outcome to a status. It reaches the brokers only
-//! through [`Brokers`], and what runs and has run only through [`Queries`].
+//! through `skep_dispatch::Brokers`, and what runs and has run only through `Queries`.
 //!
 //! **Invariants**
 //! - A command is sent again only if it is idempotent or has certainly not been accepted;
-//!   [`BrokerError`] tells.
+//!   `BrokerError` tells.
 //! - Jobs that a client asked for but did not take are returned at once, with unchanged retries.
 //! - No status is ever UNKNOWN, no document in an answer is empty text, no message exceeds the
 //!   configured size.
@@ -17,9 +17,7 @@
 //! brokers.
 
 mod access;
-mod brokers;
 mod call_stats;
-mod capacity;
 mod commands;
 mod config;
 mod console;
@@ -38,7 +36,6 @@ mod operations;
 mod pollers;
 pub mod proto;
 mod purge;
-mod queries;
 mod rest;
 mod retry;
 mod routing;
@@ -51,15 +48,8 @@ mod stored_documents;
 mod trace_context;
 
 pub use access::{ProtectionGate, Rule, TenantLimits};
-pub use brokers::{
-    BrokerError, BrokerInfo, Brokers, Health, JobWaits, JobsAvailable, Leader, PartitionInfo, Role,
-    Topology, Withdrawal,
-};
 pub use call_stats::{CallStats, CallsSeen, RequestsSeen};
-pub use capacity::Capacity;
-pub use commands::batch_items::{item_field, items_of, timer_owner};
 pub use commands::clock::ClockChange;
-pub use commands::feature_gate;
 pub use commands::global_listeners::configure as configure_global_listeners;
 pub use commands::growth::scale_up;
 pub use config::{GatewayConfig, LongPollingConfig, McpConfig};
@@ -70,11 +60,9 @@ pub use incoming::Client;
 pub use operations::Operations;
 pub use pollers::Pollers;
 pub use purge::{LastPurge, Purges};
-pub use queries::{Queries, QueryError};
 pub use rest::routes::rest_rules;
 pub use rest::{PermissionCheck, RestorationClient, change_clock, rest_routes, serve_rest};
 pub use rpc::CALLS;
-pub use rpc::topology::GATEWAY_VERSION;
 pub use secrets::SecretStore;
 pub use server::serve;
 pub use stored_documents::{finish_document_import, import_documents};

@@ -335,9 +335,6 @@ pub const STANDBY_STATUS_AGE_MAX: Duration = Duration::from_millis(500);
 /// How long it waits for that status, which brokers have in memory. The role is known without it.
 pub const STANDBY_STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Connections of the REST port, if open files and memory allow. Each long poll needs one.
-pub const REST_CONNECTIONS_MAX: usize = 32_768;
-
 /// Conditions in the metadata of the topology, as JSON. Clients accept 8 KiB of headers.
 pub const CONDITIONS_BYTES_MAX: usize = 4 << 10;
 

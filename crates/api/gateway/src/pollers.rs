@@ -13,11 +13,11 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use skep_admin::pollers::{Poller, PollerReport};
 use skep_admin::{Admin, ReportPollers};
+use skep_dispatch::Brokers;
 use skep_protocol::access::{IdSet, JobScope};
 use skep_protocol::{Feature, NodeId, Tenant};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::brokers::Brokers;
 use crate::limits::{
     POLLER_ABSENCE, POLLER_NAME_CHARS_MAX, POLLER_REPORT_INTERVAL, POLLER_RETENTION, POLLERS_MAX,
 };

@@ -7,12 +7,12 @@ use std::time::Duration;
 use futures::future::try_join_all;
 use jiff::Timestamp;
 use skep_admin::{Admin, GetPurgeStatus, PurgeStatus, Reply, RequestError};
+use skep_dispatch::Brokers;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Command, Key, PartitionId, PurgeIntent, RecordValue, values};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::info;
 
-use crate::brokers::Brokers;
 use crate::failure::Failure;
 use crate::operations::request_error;
 use crate::retry;

@@ -3,11 +3,11 @@
 //! A command is sent again only after an error or a rejection that says that it had no effect.
 //! Dropping any future of this module drops the answer; the command may still be executed.
 
+use skep_dispatch::{BrokerError, Brokers, Leader};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Command, PartitionId, Rejection, RejectionType, ResponseResult};
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::brokers::{BrokerError, Brokers, Leader};
 use crate::failure::Failure;
 use crate::limits::{
     HELD_BACK_PAUSE, SAME_PARTITION_PAUSE, UNKNOWN_RESOURCE_PAUSE, UNKNOWN_RESOURCE_RETRIES,

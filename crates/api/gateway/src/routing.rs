@@ -2,10 +2,10 @@
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use skep_dispatch::Topology;
 use skep_protocol::routing::{DEPLOYMENT_PARTITION, message_partition};
 use skep_protocol::{Key, PartitionId};
 
-use crate::brokers::Topology;
 use crate::failure::Failure;
 
 /// A counter that cycles through the partitions.
@@ -80,7 +80,7 @@ mod tests {
     use skep_protocol::NodeId;
 
     use super::*;
-    use crate::brokers::{BrokerInfo, Health, PartitionInfo, Role};
+    use skep_dispatch::{BrokerInfo, Health, PartitionInfo, Role};
 
     fn topology(partition_count: u32, led: &[u32]) -> Topology {
         let partitions = led

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use http::HeaderMap;
+use skep_dispatch::Brokers;
 use skep_tls::{Accepted, Listener};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
@@ -12,7 +13,6 @@ use tonic::Status;
 use tracing::{debug, info, warn};
 
 use crate::access::Caller;
-use crate::brokers::Brokers;
 use crate::commands::Gateway;
 use crate::config::GatewayConfig;
 use crate::failure::Failure;

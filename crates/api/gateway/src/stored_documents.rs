@@ -17,6 +17,7 @@ use std::sync::{Arc, Once, OnceLock};
 use axum::body::Bytes;
 use futures::stream::BoxStream;
 use futures::{StreamExt, stream};
+use skep_dispatch::Brokers;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::StoredDocument;
 use skep_protocol::{Actor, DocumentIntent, Feature, RejectionType};
@@ -28,7 +29,6 @@ pub use self::directory::{Head, Metadata, now};
 pub use self::error::StoreError;
 pub use self::import::{finish_document_import, import_documents};
 use self::replicated::{Replicated, Transfer};
-use crate::brokers::Brokers;
 use crate::config::GatewayConfig;
 use crate::limits::{FEATURE_LEVEL_GRACE, SAME_PARTITION_PAUSE};
 

@@ -35,7 +35,7 @@ use skep_cluster::router::Router;
 use skep_cluster::scaling::Scaling;
 use skep_config::ClusterConfig;
 use skep_consumers::exporters::Exporters;
-use skep_gateway::{BrokerError, Brokers as _};
+use skep_dispatch::{BrokerError, Brokers as _};
 use skep_log::LogStore;
 use skep_management::{Health, Node};
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};

@@ -17,7 +17,7 @@ use skep_backup::{Agreement, Cancel, Replicas, list_as_failed, mark_failed};
 use skep_backup_service::metrics::TAKE;
 use skep_backup_service::settings::BackupSettings;
 use skep_config::UploadFrom;
-use skep_gateway::Brokers as _;
+use skep_dispatch::Brokers as _;
 use skep_partition::{Event, FrozenBackup, Inbox};
 use skep_protocol::node_message::{BackupStep, NodeAnswer, NodeRequest};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;

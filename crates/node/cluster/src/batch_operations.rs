@@ -11,8 +11,8 @@ mod items;
 use std::sync::Arc;
 use std::time::Duration;
 
+use skep_dispatch::{BrokerError, QueryError};
 use skep_engine::tables::batch_operations::{Uncollected, uncollected};
-use skep_gateway::{BrokerError, QueryError};
 use skep_protocol::values::{
     BatchOperationChunk, BatchOperationError, BatchOperationItem, BatchOperationPartitionLifecycle,
 };

@@ -5,8 +5,8 @@
 //!   saved afterwards has all acknowledged ones.
 //! - The identity in restored data is neither read nor changed before the saved one has replaced it.
 
+use skep_dispatch::BrokerError;
 use skep_engine::tables::identity;
-use skep_gateway::BrokerError;
 use skep_protocol::preview::Preview;
 use skep_protocol::{Command, IdentityIntent, Intent};
 

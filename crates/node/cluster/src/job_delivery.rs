@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
-use skep_gateway::{BrokerError, Brokers};
+use skep_dispatch::{BrokerError, Brokers, Undelivered};
 use skep_protocol::node_message::{JobsFound, NodeAnswer, NodeRefusal};
-use skep_protocol::values::{ActivatedJob, Job, JobBatch};
-use skep_protocol::{Command, JobIntent, Key, NodeId, PartitionId, RecordValue};
+use skep_protocol::values::{ActivatedJob, JobBatch};
+use skep_protocol::{Command, FeatureLevel, Key, NodeId, PartitionId, RecordValue};
 use skep_system::memory::Reserved;
 use tokio::time::sleep;
 use tracing::warn;
@@ -145,6 +145,7 @@ pub async fn return_undelivered(brokers: Arc<dyn Brokers>, batch: JobBatch, sinc
         let (partition, command) = failure_of(
             job,
             "The leader changed before the job was sent to its worker",
+            brokers.feature_level(),
         );
         while since.elapsed() < time_limit {
             match brokers.execute(partition, &command).await {
@@ -164,25 +165,13 @@ pub async fn return_undelivered(brokers: Arc<dyn Brokers>, batch: JobBatch, sinc
         .await;
 }
 
-/// Fails a job with unchanged retries. Unlike YIELD, this is accepted under backpressure.
-fn failure_of(activated: ActivatedJob, reason: &str) -> (PartitionId, Command) {
-    let (key, job) = (Key(activated.key), activated.job.unwrap_or_default());
-    let job = Job {
-        retries: job.retries,
-        lease_token: job.lease_token,
-        error_message: reason.to_owned(),
-        deadline: -1,
-        recurring_time: -1,
-        ..Job::default()
-    };
-    (
-        PartitionId(key.partition() as u32),
-        Command::new(key, JobIntent::Fail, job),
-    )
+fn failure_of(job: ActivatedJob, reason: &str, level: FeatureLevel) -> (PartitionId, Command) {
+    let command = Undelivered::from(&job).into_command(reason, Duration::ZERO, level);
+    (PartitionId(command.key.partition() as u32), command)
 }
 
 async fn hand_back(local: &LocalPartitions, activated: ActivatedJob, reason: &str) {
-    let (partition, command) = failure_of(activated, reason);
+    let (partition, command) = failure_of(activated, reason, local.partitions.view.feature_level());
     let key = command.key;
     // A rejection means that the job is no longer activated.
     if let Err(error) = local.execute(partition, command).await {

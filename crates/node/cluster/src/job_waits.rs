@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use futures::future::{Fuse, FusedFuture};
-use skep_gateway::{BrokerError, Withdrawal};
+use skep_dispatch::{BrokerError, Withdrawal};
 use skep_partition::{JobWaiters, Parking, Refusal};
 use skep_protocol::node_message::{JobWait, JobsFound, NodeAnswer};
 use skep_protocol::values::JobBatch;

@@ -16,7 +16,7 @@ use prost::Message as _;
 use skep_admin::layout::BROKERS_MAX;
 use skep_consumers::exporters::Exporters;
 use skep_data_dir::ownership::Ownership;
-use skep_gateway::JobsAvailable;
+use skep_dispatch::JobsAvailable;
 use skep_management::{Answered, Api, Asked};
 use skep_partition::Event;
 use skep_protocol::node_message::{

@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use skep_gateway::Withdrawal;
+use skep_dispatch::Withdrawal;
 use skep_protocol::NodeId;
 use tokio::sync::oneshot;
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use skep_config::BrokerConfig;
 use skep_consumers::index::Indexes;
-use skep_gateway::{BrokerError, QueryError};
+use skep_dispatch::{BrokerError, QueryError};
 use skep_protocol::preview::Preview;
 use skep_protocol::{Command, PartitionId, Rejection, ResponseResult};
 use skep_query::{Answer, Question};

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
 use skep_config::Layout;
-use skep_gateway::{BrokerInfo, Health, JobsAvailable, Leader, PartitionInfo, Role, Topology};
+use skep_dispatch::{BrokerInfo, Health, JobsAvailable, Leader, PartitionInfo, Role, Topology};
 use skep_protocol::node_message::{NodeStatus, ReplicaRole, ReplicaStatus, SiteRole};
 use skep_protocol::{Epoch, FeatureLevel, FeatureStatus, NodeId, PartitionId};
 use skep_transport::{GATEWAY_MIN, Shape};
@@ -87,7 +87,7 @@ impl ClusterView {
         let status = NodeStatus {
             host,
             port: COMMAND_PORT,
-            version: skep_gateway::GATEWAY_VERSION.to_owned(),
+            version: skep_dispatch::GATEWAY_VERSION.to_owned(),
             replicas: partitions.into_iter().map(follower).collect(),
             addresses: Vec::new(),
             exporters: Vec::new(),

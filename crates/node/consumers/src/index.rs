@@ -22,8 +22,8 @@ use std::time::{Duration, Instant};
 
 use skep_config::{BrokerConfig, ExporterKind, IndexConfig, WhenBehind};
 use skep_data_dir::{DataDir, given_index};
+use skep_dispatch::QueryError;
 use skep_exporter::Feed;
-use skep_gateway::QueryError;
 use skep_index::export::Hold;
 use skep_index::given::{OtherIndexes, remove};
 use skep_index::{Index, Settings};

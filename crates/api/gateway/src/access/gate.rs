@@ -3,9 +3,9 @@
 use std::fmt::Debug;
 
 use futures::future::BoxFuture;
+use skep_dispatch::BrokerError;
 
 use super::Rule;
-use crate::brokers::BrokerError;
 use crate::config::GatewayConfig;
 use crate::failure::Failure;
 

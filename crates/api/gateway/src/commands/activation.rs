@@ -7,15 +7,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use skep_protocol::values::{ActivatedJob, JobBatch};
+use skep_dispatch::{BrokerError, Undelivered};
+use skep_protocol::values::JobBatch;
 use skep_protocol::{Feature, JobBatchIntent, PartitionId, RecordValue, ResponseResult};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::Gateway;
-use super::polls::{Undelivered, hand_back};
+use super::polls::hand_back;
 use crate::access::Caller;
-use crate::brokers::BrokerError;
 use crate::failure::Failure;
 use crate::job_scopes::Worker;
 use crate::secrets;
@@ -59,16 +59,6 @@ impl Drop for Activated {
                 hand_back(&gateway, jobs, reason, Duration::ZERO).await;
             });
         }
-    }
-}
-
-impl From<&ActivatedJob> for Undelivered {
-    fn from(activated: &ActivatedJob) -> Undelivered {
-        let (retries, lease_token) = match &activated.job {
-            Some(job) => (job.retries, job.lease_token.clone()),
-            None => Default::default(),
-        };
-        Undelivered::new(activated.key, retries, lease_token)
     }
 }
 

@@ -1,11 +1,11 @@
 //! The clock of all partitions, which tests can stop and move.
 
+use skep_dispatch::Brokers;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::Clock;
 use skep_protocol::{ClockIntent, Command, Key};
 use tokio::time::Instant;
 
-use crate::brokers::Brokers;
 use crate::failure::Failure;
 use crate::retry;
 

@@ -5,13 +5,13 @@
 //! request: it skips partitions without a leader, and has a time limit. [`confirm`] skips none, and
 //! reports the outcome.
 
+use skep_dispatch::{BrokerError, Brokers, Leader};
 use skep_protocol::preview::Backlog;
 use skep_protocol::values::CommandDistribution;
 use skep_protocol::{Command, CommandDistributionIntent, Key, PartitionId, ValueType};
 use skep_system::backoff::Backoff;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::brokers::{BrokerError, Brokers, Leader};
 use crate::limits::{DISTRIBUTION_PAUSE_MAX, DISTRIBUTION_PAUSE_MIN, DISTRIBUTION_WAIT_MAX};
 use crate::routing;
 

@@ -4,12 +4,12 @@
 //! broker of an earlier release refuses as unknown, and none is sent while such a broker is
 //! a member.
 
+use skep_dispatch::{BrokerError, Brokers};
 use skep_protocol::preview::Preview;
 use skep_protocol::{Command, PartitionId};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{Gateway, Terms};
-use crate::brokers::{BrokerError, Brokers};
 use crate::failure::Failure;
 use crate::limits::SAME_PARTITION_PAUSE;
 use crate::routing;

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use skep_dispatch::Brokers;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{GlobalListener, GlobalListenerBatch};
 use skep_protocol::{Command, GlobalListenerBatchIntent, GlobalListenerIntent, Key, RecordValue};
 use tokio::time::Instant;
 
 use super::{Gateway, Terms, check_name};
-use crate::brokers::Brokers;
 use crate::failure::Failure;
 use crate::retry;
 

@@ -1,12 +1,12 @@
 //! The command that adds partitions.
 
 use skep_admin::Reply;
+use skep_dispatch::Brokers;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::Scale;
 use skep_protocol::{Command, Key, ScaleIntent};
 use tokio::time::Instant;
 
-use crate::brokers::Brokers;
 use crate::failure::Failure;
 use crate::limits::SCALE_UP_TIMEOUT;
 use crate::operations::request_error;

@@ -1,5 +1,6 @@
 //! Publication and correlation of messages.
 
+use skep_dispatch::Brokers;
 use skep_protocol::values::{Message, MessageCorrelation, MessageSubscription};
 use skep_protocol::{
     Command, Key, MessageCorrelationIntent, MessageIntent, MessageSubscriptionIntent, PartitionId,
@@ -9,7 +10,6 @@ use skep_system::backoff::Backoff;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{Gateway, Terms, check_name, variables_of};
-use crate::brokers::Brokers;
 use crate::failure::Failure;
 use crate::limits::{DISTRIBUTION_PAUSE_MAX, DISTRIBUTION_PAUSE_MIN, QUEUED_MESSAGE_WAIT_MAX};
 use crate::retry;

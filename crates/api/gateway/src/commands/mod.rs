@@ -8,7 +8,6 @@
 
 mod activation;
 pub mod ad_hoc;
-pub mod batch_items;
 pub mod batches;
 pub mod clock;
 pub mod cluster_variables;
@@ -17,7 +16,6 @@ pub mod decisions;
 pub mod distribution;
 pub mod dry_runs;
 pub mod expressions;
-pub mod feature_gate;
 pub mod global_listeners;
 pub mod growth;
 pub mod incidents;
@@ -37,6 +35,7 @@ use std::convert::Infallible;
 use std::fmt::Display;
 use std::sync::Arc;
 
+use skep_dispatch::Brokers;
 use skep_protocol::access::Rights;
 use skep_protocol::{Actor, Command, OperationReference, PartitionId, Tenant, names};
 use tokio::sync::{mpsc, watch};
@@ -45,7 +44,6 @@ use tokio::time::Instant;
 
 pub use self::activation::{Activated, NotActivated, activate_on};
 use crate::access::{Admission, Caller};
-use crate::brokers::Brokers;
 use crate::config::GatewayConfig;
 use crate::coverage::Coverage;
 use crate::documents;

@@ -10,8 +10,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::{FutureExt, StreamExt, stream};
-use skep_protocol::values::{ActivatedJob, Job, JobBatch};
-use skep_protocol::{Command, Feature, JobIntent, Key, PartitionId};
+use skep_dispatch::BrokerError;
+use skep_dispatch::Undelivered;
+use skep_protocol::values::{ActivatedJob, JobBatch};
+use skep_protocol::{Command, JobIntent, Key, PartitionId};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tracing::{debug, warn};
@@ -20,7 +22,6 @@ pub use self::deliveries::Deliveries;
 use self::deliveries::{Message, send};
 use super::{Gateway, NotActivated, activate_on, check_name, jobs};
 use crate::access::Caller;
-use crate::brokers::BrokerError;
 use crate::coverage::LineKey;
 use crate::failure::Failure;
 use crate::job_scopes::{TenantFilter, Worker};
@@ -130,25 +131,6 @@ struct Poll<J> {
     /// The keys of its jobs so far. One can time out or fail while the request continues.
     seen: Mutex<HashSet<i64>>,
     has_delivered: AtomicBool,
-}
-
-/// A job that has to be returned to its partition.
-#[derive(Debug, Clone)]
-pub struct Undelivered {
-    key: i64,
-    retries: i32,
-    lease_token: String,
-}
-
-impl Undelivered {
-    /// The job with this key, which had `retries` left, and the token of its lease if it has one.
-    pub fn new(key: i64, retries: i32, lease_token: String) -> Undelivered {
-        Undelivered {
-            key,
-            retries,
-            lease_token,
-        }
-    }
 }
 
 /// The result of a pass, which asks partitions in turn.
@@ -348,21 +330,10 @@ pub fn too_large(bytes_max: usize) -> String {
 /// Makes jobs activatable again, with the same number of retries as before.
 pub async fn hand_back(gateway: &Gateway, jobs: Vec<Undelivered>, reason: &str, pause: Duration) {
     let hand_back = |undelivered: Undelivered| async move {
-        let job = Job {
-            retries: undelivered.retries,
-            error_message: reason.to_owned(),
-            retry_back_off: pause.as_millis() as i64,
-            lease_token: undelivered.lease_token,
-            is_undelivered: gateway
-                .brokers
-                .feature_level()
-                .supports(Feature::WaitManagement),
-            ..jobs::job()
-        };
-        let command = Command::new(Key(undelivered.key), JobIntent::Fail, job);
+        let command = undelivered.into_command(reason, pause, gateway.brokers.feature_level());
         let deadline = Instant::now() + gateway.config.request_timeout;
         if let Err(failure) = gateway.on_entity(&command, deadline).await {
-            warn!(job_key = undelivered.key, %failure, "hand back a job; it stays locked until its timeout");
+            warn!(job_key = command.key.0, %failure, "hand back a job; it stays locked until its timeout");
         }
     };
     stream::iter(jobs)

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use prost::Message;
+use skep_dispatch::Brokers;
 use skep_identity::limits::PAGE_BYTES;
 use skep_identity::{Directory, Entry};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
@@ -11,7 +12,6 @@ use skep_protocol::{Actor, Command, IdentityIntent, Key, RecordValue, RejectionT
 use tokio::time::Instant;
 
 use super::DirectoryFeed;
-use crate::brokers::Brokers;
 use crate::commands::distribution;
 use crate::failure::Failure;
 use crate::limits::DIRECTORY_AGE_MAX;

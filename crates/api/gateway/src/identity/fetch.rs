@@ -2,13 +2,13 @@
 
 use futures::FutureExt;
 use futures::future::select_ok;
+use skep_dispatch::{BrokerError, Brokers};
 use skep_identity::Directory;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::Identity;
 use skep_protocol::{Feature, IdentityIntent, PartitionId, RejectionType};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::brokers::{BrokerError, Brokers};
 use crate::failure::Failure;
 use crate::limits::{DIRECTORY_AGE_MAX, DIRECTORY_FALLBACK_DELAY};
 

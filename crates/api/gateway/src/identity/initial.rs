@@ -1,6 +1,7 @@
 //! Applies `camunda.security.initialization`, and reports the edits that it does not apply.
 
 use skep_auth::{hash_password, verify_password};
+use skep_dispatch::Brokers;
 use skep_identity::{Directory, Drift, Entry, Initialization, Kind};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{Identity, IdentityHead};
@@ -9,7 +10,6 @@ use tokio::time::Instant;
 use tracing::{debug, warn};
 
 use super::changes::{execute, first_page};
-use crate::brokers::Brokers;
 use crate::limits::DIRECTORY_POLL_INTERVAL;
 
 /// The configured entries.

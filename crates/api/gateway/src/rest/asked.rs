@@ -10,6 +10,7 @@ use futures::StreamExt;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use skep_dispatch::Queries;
 use skep_protocol::{Actor, OperationReference, Tenant};
 use skep_system::memory::Reservation;
 use tokio::time::{Instant, timeout_at};
@@ -24,7 +25,6 @@ use crate::access::Caller;
 use crate::commands::{Gateway, Terms};
 use crate::incoming::Client;
 use crate::limits::CLIENT_TIMEOUT_MAX;
-use crate::queries::Queries;
 use crate::stored_documents::Documents;
 
 const JSON: &str = "application/json";

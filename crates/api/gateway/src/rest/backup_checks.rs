@@ -4,6 +4,7 @@
 use axum::http::StatusCode;
 use skep_admin::checks::{Check, Kind};
 use skep_admin::{ListBackupChecks, Operation, StartBackupCheck};
+use skep_dispatch::Leader;
 use skep_protocol::PartitionId;
 
 use super::admin::call_on;
@@ -11,7 +12,6 @@ use super::asked::{Asked, Json};
 use super::backups::{Accepted, id};
 use super::problem::Problem;
 use super::shape::{Key, answers};
-use crate::brokers::Leader;
 
 answers! {
     /// A verification or rehearsal of a backup.

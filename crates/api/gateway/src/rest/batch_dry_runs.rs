@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use axum::response::Response;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use serde_json::Value as Json;
+use skep_dispatch::batch_items::{item_field, items_of, timer_owner};
 use skep_protocol::values::{BatchOperationCreation, BatchOperationType};
 use skep_protocol::{BatchOperationCreationIntent, Command, Key as EntityKey, TimerUpdateIntent};
 use skep_query::{Condition, Count, Entity, Group, Relation, Test, Value};
@@ -19,7 +20,6 @@ use super::older::Older;
 use super::problem::Problem;
 use super::shape::{Key, Schemas, Shape, answers};
 use crate::commands::Terms;
-use crate::commands::batch_items::{item_field, items_of, timer_owner};
 use crate::limits::{TRIED_AT_ONCE_MAX, TRIED_ITEMS_MAX};
 
 answers! {

@@ -12,6 +12,7 @@ use skep_admin::{
     BrokerReport, ChangeExporter, ChangeExporting, ExportingChange, GetBroker, ReplicaReport,
     RequestError,
 };
+use skep_dispatch::{BrokerInfo, PartitionInfo, Role};
 use skep_protocol::{Feature, NodeId};
 use skep_query::shown_instant;
 use tokio::time::timeout;
@@ -21,7 +22,6 @@ use super::asked::{Asked, Json};
 use super::cluster::{Partition, partition};
 use super::problem::Problem;
 use super::shape::{answers, requests};
-use crate::brokers::{BrokerInfo, PartitionInfo, Role};
 use crate::limits::BROKER_REPORT_TIMEOUT;
 
 requests! {

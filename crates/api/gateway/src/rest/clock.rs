@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use jiff::{Span, SpanRelativeTo, Timestamp};
 use skep_admin::{GetClock, RequestError};
+use skep_dispatch::Brokers;
 use skep_query::shown_instant;
 use tokio::time::Instant;
 
@@ -11,7 +12,6 @@ use super::admin::call;
 use super::asked::{Asked, Json};
 use super::problem::Problem;
 use super::shape::{answers, requests};
-use crate::brokers::Brokers;
 use crate::commands::clock::{self, ClockChange};
 use crate::operations::request_error;
 

@@ -3,13 +3,12 @@
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use serde_json::Value;
+use skep_dispatch::{GATEWAY_VERSION, Health, Role};
 
 use super::asked::{Answer, Asked, Json};
 use super::older::Older;
 use super::problem::Problem;
 use super::shape::{Schemas, answers};
-use crate::brokers::{self, Health, Role};
-use crate::rpc::topology::GATEWAY_VERSION;
 
 answers! {
     /// The cluster, as this gateway knows it.
@@ -104,7 +103,7 @@ pub async fn last_change(asked: &Asked) -> String {
     id.map_or_else(|| "-1".to_owned(), |id| id.to_string())
 }
 
-fn broker(info: &brokers::BrokerInfo) -> Broker {
+fn broker(info: &skep_dispatch::BrokerInfo) -> Broker {
     Broker {
         node_id: info.node.0,
         broker_id: info.node.0.to_string(),
@@ -116,7 +115,7 @@ fn broker(info: &brokers::BrokerInfo) -> Broker {
 }
 
 /// A replica as the topology has it.
-pub fn partition(info: &brokers::PartitionInfo) -> Partition {
+pub fn partition(info: &skep_dispatch::PartitionInfo) -> Partition {
     Partition {
         partition_id: info.partition.0,
         role: match info.role {
@@ -161,8 +160,9 @@ pub async fn status(asked: Asked, (): ()) -> Result<Status, Problem> {
         .brokers()
         .iter()
         .flat_map(|broker| &broker.partitions);
-    let leads =
-        |one: &brokers::PartitionInfo| (one.role, one.health) == (Role::Leader, Health::Healthy);
+    let leads = |one: &skep_dispatch::PartitionInfo| {
+        (one.role, one.health) == (Role::Leader, Health::Healthy)
+    };
     Ok(Status(replicas.any(leads)))
 }
 

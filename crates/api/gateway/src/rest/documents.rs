@@ -7,6 +7,7 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use futures::TryStreamExt;
 use serde_json::{Value, json};
+use skep_dispatch::feature_gate;
 use skep_protocol::{Feature, RejectionType};
 use skep_query::shown_instant;
 use tracing::warn;
@@ -16,7 +17,6 @@ use super::asked::{Answer, Asked};
 use super::older::Older;
 use super::problem::Problem;
 use super::shape::Schemas;
-use crate::commands::feature_gate;
 use crate::failure::Failure;
 use crate::stored_documents::{Documents, Download, Head, StoreError};
 

@@ -1,13 +1,14 @@
 //! Tokens that wait at joining gateways. They are not among the wait states, because clients fail
 //! on a wait state type that they do not know.
 
+use skep_dispatch::feature_gate;
 use skep_protocol::preview::{self, IncomingFlow};
 use skep_protocol::{Command, Feature, ProcessInstanceIntent, values};
 
 use super::asked::{Asked, Json};
 use super::problem::Problem;
 use super::shape::{Key, answers};
-use crate::commands::{dry_runs, feature_gate};
+use crate::commands::dry_runs;
 use crate::failure::Failure;
 
 answers! {

@@ -22,6 +22,7 @@ use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
 use futures::stream::{FuturesUnordered, unfold};
 use serde_json::{Value, json};
+use skep_dispatch::{Brokers, Queries, QueryError};
 use skep_protocol::{Key, PartitionId};
 use skep_query::{Answer as Answered, Changes, Question, Reached};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
@@ -32,12 +33,10 @@ use super::older::Older;
 use super::problem::Problem;
 use super::shape::Schemas;
 use crate::access::Caller;
-use crate::brokers::Brokers;
 use crate::limits::{
     CHANGES_AGE_MAX, CHANGES_GUESS, CHANGES_LISTENERS_MAX, CHANGES_PAUSE, CHANGES_SIGN_OF_LIFE,
     CHANGES_WAIT,
 };
-use crate::queries::{Queries, QueryError};
 
 /// From this age on, clients are told that what they see is old.
 const OLD: Duration = Duration::from_secs(2);

@@ -23,6 +23,7 @@ use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
 use serde_json::{Value, json};
+use skep_dispatch::GATEWAY_VERSION;
 use tokio::time::Instant;
 
 use self::api::Api;
@@ -33,7 +34,6 @@ use super::problem::Problem;
 use super::{Served, admit, leave_inactive_site};
 use crate::access::Rule;
 use crate::config::GatewayConfig;
-use crate::rpc::topology::GATEWAY_VERSION;
 
 /// The supported revisions of the protocol, the latest first.
 const REVISIONS: [&str; 3] = ["2025-11-25", "2025-06-18", "2025-03-26"];

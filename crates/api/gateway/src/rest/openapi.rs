@@ -3,13 +3,13 @@
 use std::sync::LazyLock;
 
 use serde_json::{Map, Value, json};
+use skep_dispatch::GATEWAY_VERSION;
 
 use super::asked::Asked;
 use super::problem::{Problem, ProblemDocument};
 use super::routes::{Route, table};
 use super::shape::{Schemas, Shape};
 use crate::access::Rule;
-use crate::rpc::topology::GATEWAY_VERSION;
 
 /// Answers the description.
 pub async fn describe(_: Asked, (): ()) -> Result<String, Problem> {

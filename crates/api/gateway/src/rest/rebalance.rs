@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use skep_admin::{GetCluster, Rebalance};
+use skep_dispatch::Leader;
 use skep_protocol::PartitionId;
 use skep_query::shown_instant;
 
@@ -15,7 +16,6 @@ use super::dry_runs::{DRY_RUN, is_wanted};
 use super::problem::Problem;
 use super::shape::answers;
 use super::whole_cluster::PHYSICAL_TENANT;
-use crate::brokers::Leader;
 
 const BALANCED: &str = "BALANCED";
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skep_admin::instances::{Requester, Scope};
+use skep_dispatch::{Brokers, Queries};
 use skep_protocol::access::{Grants, IdSet, Permission, ResourceType, Rights};
 use skep_protocol::{Actor, ActorKind, Feature, Key, OperationReference, Tenant};
 use skep_query::{Entity, SearchRequest};
@@ -14,11 +15,9 @@ use super::problem::Problem;
 use super::restoration_inputs::{INPUT_VERSION, Input};
 use super::search::Indexes;
 use crate::access::Caller;
-use crate::brokers::Brokers;
 use crate::commands::{Gateway, Terms, dry_runs, restoration};
 use crate::config::GatewayConfig;
 use crate::limits::SAME_PARTITION_PAUSE;
-use crate::queries::Queries;
 use crate::stored_documents::Documents;
 
 /// Access to the cluster on behalf of a client. An error is a status with its reason.

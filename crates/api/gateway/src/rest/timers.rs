@@ -1,6 +1,7 @@
 //! Fires and reschedules timers, singly or as a batch operation.
 
 use axum::http::Method;
+use skep_dispatch::batch_items::timer_owner;
 use skep_protocol::access::{Permission, ResourceType};
 use skep_protocol::values::{BatchOperationCreation, BatchOperationType, TimerAction, TimerUpdate};
 use skep_protocol::{Command, Key, TimerUpdateIntent};
@@ -17,7 +18,6 @@ use super::search::Row;
 use super::shape::{Document, requests};
 use super::strict::Strict;
 use crate::access::Rule;
-use crate::commands::batch_items::timer_owner;
 
 requests! {
     /// The new due date of a timer. Exactly one property is required.

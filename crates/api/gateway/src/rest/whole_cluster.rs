@@ -4,6 +4,7 @@
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use serde_json::Value;
+use skep_dispatch::{GATEWAY_VERSION, Health, Role};
 use skep_protocol::FeatureLevel;
 
 use super::asked::{Answer, Asked, Json};
@@ -11,8 +12,6 @@ use super::cluster::{Partition, last_change, partition};
 use super::older::Older;
 use super::problem::Problem;
 use super::shape::{Schemas, answers};
-use crate::brokers::{Health, Role};
-use crate::rpc::topology::GATEWAY_VERSION;
 
 /// The beginning of these paths.
 pub const PREFIX: &str = "/cluster/v2/";

@@ -6,6 +6,7 @@ use std::task::{Context, Poll};
 
 use futures::Stream;
 use prost::Message as _;
+use skep_dispatch::Undelivered;
 use skep_protocol::Tenant;
 use skep_protocol::values::{self, JobBatch, JobListenerEventType};
 use skep_system::memory::Reservation;
@@ -14,7 +15,7 @@ use tonic::{Request, Response, Status};
 use super::deadline::client_timeout;
 use crate::access::Caller;
 use crate::commands::Gateway;
-use crate::commands::polls::{self, ClientJob, Deliveries, Undelivered};
+use crate::commands::polls::{self, ClientJob, Deliveries};
 use crate::documents;
 use crate::failure::Failure;
 use crate::job_scopes::TenantFilter;

@@ -1,16 +1,13 @@
 //! The topology that clients see. The gateway answers from its own view, so this never fails.
 
+use skep_dispatch::GATEWAY_VERSION;
+use skep_dispatch::{BrokerInfo, Health, PartitionInfo, Role};
 use tonic::{Request, Status};
 
 use crate::access::Caller;
-use crate::brokers::{BrokerInfo, Health, PartitionInfo, Role};
 use crate::commands::Gateway;
 use crate::proto::partition::{PartitionBrokerHealth, PartitionBrokerRole};
 use crate::proto::{self, TopologyRequest, TopologyResponse};
-
-/// The version that the gateway reports to clients: that of the interface it implements. Some
-/// clients compare it.
-pub const GATEWAY_VERSION: &str = "8.10.0";
 
 pub async fn topology(
     gateway: &Gateway,

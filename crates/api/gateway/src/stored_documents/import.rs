@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use skep_dispatch::Brokers;
 use skep_protocol::{DocumentIntent, Feature, RejectionType};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
@@ -16,7 +17,6 @@ use tracing::{info, warn};
 use super::directory::{Directory, Head};
 use super::error::StoreError;
 use super::replicated::Replicated;
-use crate::brokers::Brokers;
 use crate::config::GatewayConfig;
 use crate::limits::{DOCUMENT_RETRY_PAUSE, IMPORT_PAUSE, IMPORT_PAUSE_MAX, IMPORT_PAUSE_PER_FILE};
 

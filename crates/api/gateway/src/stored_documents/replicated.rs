@@ -11,6 +11,7 @@ use std::time::Duration;
 use axum::body::Bytes;
 use futures::stream::BoxStream;
 use futures::{StreamExt, stream};
+use skep_dispatch::{BrokerError, Brokers};
 use skep_protocol::values::{DOCUMENT_TRANSFER_BYTES, StoredDocument};
 use skep_protocol::{Actor, Command, DocumentIntent, Key, PartitionId, RecordValue, Tenant};
 use tokio::runtime::Handle;
@@ -19,7 +20,6 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::directory::now;
 use super::error::StoreError;
-use crate::brokers::{BrokerError, Brokers};
 use crate::failure::Failure;
 use crate::limits::{
     CLIENT_TIMEOUT_MAX, DOCUMENT_ATTEMPT_TIMEOUT, DOCUMENT_COMMANDS_MAX, DOCUMENT_RETRY_PAUSE,

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use crate::support::*;
 use futures::FutureExt;
+use skep_dispatch::BrokerError;
 use skep_gateway::proto::{ActivateJobsRequest, ActivateJobsResponse};
-use skep_gateway::{BrokerError, GatewayConfig, LongPollingConfig};
+use skep_gateway::{GatewayConfig, LongPollingConfig};
 use skep_protocol::values::{Job, JobBatch};
 use skep_protocol::{Command, JobBatchIntent, JobIntent, RecordValue, Rejection};
 use tokio::sync::Notify;

@@ -3,10 +3,10 @@
 
 use crate::support::*;
 use prost::Message as _;
+use skep_dispatch::{GATEWAY_VERSION, Role};
 use skep_gateway::proto::health::health_check_response::ServingStatus;
 use skep_gateway::proto::health::{HealthCheckRequest, health_client::HealthClient};
 use skep_gateway::proto::*;
-use skep_gateway::{GATEWAY_VERSION, Role};
 use skep_protocol::values::{self, ProcessInstanceCreation, ProcessInstanceResult};
 use skep_protocol::*;
 use tonic::Code;

@@ -5,7 +5,7 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::support::*;
-use skep_gateway::BrokerError;
+use skep_dispatch::BrokerError;
 use skep_gateway::proto::*;
 use skep_protocol::*;
 use tonic::Code;

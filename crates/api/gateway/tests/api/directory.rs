@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
+use skep_dispatch::{
+    BrokerError, BrokerInfo, Brokers, Health, JobsAvailable, PartitionInfo, Role, Topology,
+};
 use skep_engine::tables::identity;
 use skep_engine::{Context, Engine, EngineConfig, Input, Outcome, Rules, TimeZone};
-use skep_gateway::{
-    BrokerError, BrokerInfo, Brokers, DirectoryFeed, Health, JobsAvailable, PartitionInfo, Role,
-    Topology,
-};
+use skep_gateway::DirectoryFeed;
 use skep_identity::limits::DELTAS_KEPT;
 use skep_identity::{Directory, Entry, Initialization, Kind};
 use skep_protocol::IdentityIntent::{Create, Delete, Replace, Update};

@@ -7,7 +7,8 @@ use std::time::Duration;
 use crate::support::rest::Rest;
 use crate::support::{Fake, event, key, topology};
 use serde_json::{Value, json};
-use skep_gateway::{GatewayConfig, Role};
+use skep_dispatch::Role;
+use skep_gateway::GatewayConfig;
 use skep_protocol::preview::{
     Backlog, ElementChange, Fate, Place, Preview, SentCommands, Wait, WaitKind,
 };

@@ -5,7 +5,8 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use skep_gateway::{BrokerError, GatewayConfig, Role};
+use skep_dispatch::{BrokerError, Role};
+use skep_gateway::GatewayConfig;
 use skep_protocol::{
     ClusterVariableIntent, Key, PartitionId, ProcessInstanceCreationIntent, Rejection,
     RejectionType, ScaleIntent, values,

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use skep_gateway::Role;
+use skep_dispatch::Role;
 use skep_gateway::proto::{ActivateJobsRequest, StreamActivatedJobsRequest, TopologyRequest};
 use skep_protocol::node_message::SiteRole;
 use skep_protocol::{JobBatchIntent, PartitionId};

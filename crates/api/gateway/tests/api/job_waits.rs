@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use skep_dispatch::{BrokerError, BrokerInfo, JobWaits, Role, Topology, Withdrawal};
 use skep_gateway::proto::{ActivateJobsRequest, StreamActivatedJobsRequest};
-use skep_gateway::{BrokerError, BrokerInfo, JobWaits, Role, Topology, Withdrawal};
 use skep_protocol::node_message::{JobWait, JobsFound};
 use skep_protocol::{JobIntent, NodeId, PartitionId};
 use tokio::sync::{mpsc, oneshot};

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::support::rest::Rest;
 use crate::support::{Fake, echo, topology};
-use skep_gateway::{QueryError, Role};
+use skep_dispatch::{QueryError, Role};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;

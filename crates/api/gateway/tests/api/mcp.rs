@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use skep_auth::{Authenticator, OidcOptions, User};
-use skep_gateway::{GatewayConfig, McpConfig, Role};
+use skep_dispatch::Role;
+use skep_gateway::{GatewayConfig, McpConfig};
 use skep_protocol::RecordValue;
 
 use crate::provider::Provider;

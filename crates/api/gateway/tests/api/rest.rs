@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::support::rest::Rest;
 use crate::support::{Fake, key, topology};
 use serde_json::{Value, json};
-use skep_gateway::{BrokerError, Role};
+use skep_dispatch::{BrokerError, Role};
 use skep_protocol::values::UserTask;
 use skep_protocol::{Command, PartitionId, RecordValue, Rejection, UserTaskIntent};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

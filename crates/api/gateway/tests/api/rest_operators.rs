@@ -14,7 +14,8 @@ use skep_admin::{
     Point, PreviewRestore, Reply, Request, RequestError, Response, RestorePreview, Selection,
     TakeBackup,
 };
-use skep_gateway::{BrokerInfo, GatewayConfig, Health, Operations, PartitionInfo, Role, Topology};
+use skep_dispatch::{BrokerInfo, Health, PartitionInfo, Role, Topology};
+use skep_gateway::{GatewayConfig, Operations};
 use skep_protocol::node_message::SiteRole;
 use skep_protocol::{NodeId, PartitionId};
 

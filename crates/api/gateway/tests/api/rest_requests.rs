@@ -6,7 +6,7 @@
 use crate::support::rest::Rest;
 use crate::support::{key, topology};
 use serde_json::{Value, json};
-use skep_gateway::{Health, Role, Topology};
+use skep_dispatch::{Health, Role, Topology};
 
 #[tokio::test]
 async fn json_is_served_whatever_a_client_accepts() {

@@ -5,8 +5,9 @@
 use std::time::Duration;
 
 use crate::support::*;
+use skep_dispatch::{BrokerError, Role, Topology};
+use skep_gateway::GatewayConfig;
 use skep_gateway::proto::*;
-use skep_gateway::{BrokerError, GatewayConfig, Role, Topology};
 use skep_protocol::{PartitionId, Rejection, RejectionType};
 use tonic::{Code, Status};
 

@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use crate::support::*;
 use futures::FutureExt;
+use skep_dispatch::BrokerError;
+use skep_gateway::GatewayConfig;
 use skep_gateway::proto::StreamActivatedJobsRequest;
-use skep_gateway::{BrokerError, GatewayConfig};
 use skep_protocol::PartitionId;
 use skep_protocol::values::{ActivatedJob, HeldStatus, JobBatch};
 use skep_protocol::{JobBatchIntent, JobIntent, Rejection};

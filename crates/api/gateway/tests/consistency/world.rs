@@ -6,12 +6,13 @@ use std::time::{Duration, Instant};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde_json::{Value as Json, json};
+use skep_dispatch::batch_items::{item_field, items_of, timer_owner};
+use skep_dispatch::{
+    BrokerError, BrokerInfo, Brokers, GATEWAY_VERSION, Health, JobsAvailable, PartitionInfo,
+    Queries, QueryError, Role, Topology,
+};
 use skep_engine::tables::batch_operations::uncollected;
 use skep_exporter::Exported;
-use skep_gateway::{
-    BrokerError, BrokerInfo, Brokers, GATEWAY_VERSION, Health, JobsAvailable, PartitionInfo,
-    Queries, QueryError, Role, Topology, item_field, items_of, timer_owner,
-};
 use skep_index::{Folder, Settings, Storage};
 use skep_protocol::values::{self, BatchOperationChunk, BatchOperationItem};
 use skep_protocol::{

@@ -20,6 +20,7 @@ use skep_backup::history::{
 use skep_backup::testkit::Bug;
 use skep_backup::{BackupError, BackupState, RetryPolicy, StoreOwner, read_backup};
 use skep_blob::{BlobError, BlobStore};
+use skep_protocol::quorum;
 use tokio::time::sleep;
 use tracing::info;
 
@@ -311,7 +312,7 @@ impl Claim<'_> {
     }
 
     fn is_quorum(&self, answers: &[String]) -> bool {
-        answers.len() + 1 > self.cluster_size as usize / 2
+        quorum::is_majority(answers.len() + 1, self.cluster_size as usize)
     }
 
     fn is_related(&self, cluster: &str) -> bool {

@@ -9,7 +9,8 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use skep_cluster::metrics::request_stats::RequestStats;
-use skep_gateway::{CallStats, Role, Topology};
+use skep_dispatch::{Role, Topology};
+use skep_gateway::CallStats;
 
 use crate::certificates::Certificates;
 use crate::metrics::labels::register;

@@ -1,7 +1,7 @@
 //! What the index is asked for each type of batch operation, and the items in its answer.
 
 use serde_json::Value as Json;
-use skep_gateway::{item_field, items_of, timer_owner};
+use skep_dispatch::batch_items::{item_field, items_of, timer_owner};
 use skep_protocol::values::{BatchOperationCreation, BatchOperationItem};
 use skep_protocol::{Key, Tenant};
 use skep_query::{Entity, Item, Search, Sort, Value};

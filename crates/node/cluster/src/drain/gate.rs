@@ -122,7 +122,7 @@ mod tests {
     #[test]
     fn partition_is_paused_until_every_broker_has_resumed_it() {
         let gate = Gate::default();
-        let pause = Request::from_bytes(b"\x01\x4a\x0a\x01\x01").unwrap();
+        let pause = <Request as prost::Message>::decode(&b"\x0a\x01\x01"[..]).unwrap();
         assert_eq!(gate.apply(NodeId(1), false, &pause), [PARTITION]);
         assert!(!gate.accepts(PARTITION) && gate.accepts(PartitionId(2)));
         assert!(gate.acknowledge(PARTITION, 5));

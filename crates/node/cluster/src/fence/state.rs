@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use skep_gateway::BrokerError;
+use skep_dispatch::BrokerError;
 use skep_protocol::Fence;
 use tokio::sync::watch;
 use tokio::time::Instant;

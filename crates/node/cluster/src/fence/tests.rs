@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use futures::FutureExt as _;
-use skep_gateway::BrokerError;
+use skep_dispatch::BrokerError;
 use skep_partition::{FlowControl, Receiver, inbox};
 use skep_protocol::node_message::JobWait;
 use skep_protocol::values::{Job, JobBatch};
@@ -131,7 +131,7 @@ async fn exchange_of_fences_keeps_the_pause_of_a_stopping_broker() {
         ..Request::default()
     };
     participant::answer(&local, NodeId(1), false, &pause).await;
-    let exchange = Request::from_bytes(b"\x01\x4a\x22\x02\x08\x02").unwrap();
+    let exchange = <Request as prost::Message>::decode(&b"\x22\x02\x08\x02"[..]).unwrap();
     assert_eq!(exchange.fence, Some(Fence::at(2)));
     let answer = participant::answer(&local, NodeId(1), false, &exchange).await;
     assert_eq!(answer.fence, Some(Fence::lifted(2)));

@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 
 use skep_config::BrokerConfig;
+use skep_protocol::quorum;
 
 use super::quorum::stop_obstacles;
 use super::report::{Content, Report, Reports};
@@ -78,7 +79,7 @@ impl Situation<'_> {
 
     fn is_replaced_by(&self, group: &Reports) -> bool {
         let (own, config) = (&self.own, self.config);
-        if own.has_leader || group.len() <= config.cluster.size() as usize / 2 {
+        if own.has_leader || !quorum::is_majority(group.len(), config.cluster.size() as usize) {
             return false;
         }
         match group.values().any(|it| it.is_standby) {

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use skep_config::PARTITIONS_MAX;
-use skep_gateway::BrokerError;
+use skep_dispatch::BrokerError;
 use skep_protocol::{Intent, PartitionId, ResponseResult};
 use skep_system::histogram::{Bounds, Histogram, Seen};
 

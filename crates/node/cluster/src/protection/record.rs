@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use skep_dispatch::Brokers;
 use skep_engine::tables::{growth, identity};
-use skep_gateway::Brokers;
 use skep_partition::Event;
 use skep_protocol::node_message::SiteRole;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;

@@ -6,7 +6,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use skep_gateway::QueryError;
+use skep_dispatch::QueryError;
 use skep_index::{Index, IndexError};
 use skep_query::{Answer, Question};
 use skep_system::histogram::{Bounds, Histogram};

@@ -3,13 +3,13 @@
 //! **Invariant**: the jobs that a poll has delivered and those that its waits may still bring never
 //! exceed the number that the client wants.
 
+use skep_dispatch::Leader;
 use skep_protocol::node_message::JobWait;
 use skep_protocol::values::JobBatch;
 use skep_protocol::{NodeId, PartitionId};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::{Broken, ClientJob, Found, Poll};
-use crate::brokers::Leader;
 use crate::commands::waits::{Waited, Waits};
 use crate::coverage::Placement;
 use crate::failure::Failure;

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use futures::future::try_join_all;
+use skep_dispatch::{Brokers, Queries, feature_gate};
 use skep_protocol::access::{IdSet, Rights};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Feature, Key, PartitionId};
@@ -20,10 +21,7 @@ use skep_query::{
 use tokio::time::timeout;
 
 use super::row::{Row, Truncation, present};
-use crate::brokers::Brokers;
-use crate::commands::feature_gate;
 use crate::failure::Failure;
-use crate::queries::Queries;
 use crate::rest::problem::Problem;
 
 /// Fields with keys of the partition that has the row.

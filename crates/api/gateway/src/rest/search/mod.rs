@@ -1,5 +1,5 @@
 //! Searches for what runs and has run, and single entities. All of it comes from the indexes of the
-//! partitions, through [`crate::Queries`].
+//! partitions, through [`skep_dispatch::Queries`].
 //!
 //! **Invariants**
 //! - What the index does not have (yet) is absent, never an error: clients wait for it by asking
@@ -34,13 +34,13 @@ use axum::body::Bytes;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::Value;
+use skep_dispatch::QueryError;
 use skep_query::RequestError;
 
 use super::asked::{Answer, Asked};
 use super::older::Older;
 use super::problem::Problem;
 use super::shape::Schemas;
-use crate::queries::QueryError;
 
 pub use ask::{Indexes, counted};
 pub use causes::get_cause_statistics;

@@ -8,13 +8,13 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
+use skep_dispatch::BrokerError;
 use skep_protocol::values::{HeldJob, JobBatch};
 use skep_protocol::{Key, PartitionId};
 use tokio::time::Instant;
 use tonic::Status;
 
 use super::{Answer, Pusher};
-use crate::brokers::BrokerError;
 use crate::commands::{NotActivated, activate_on};
 use crate::limits::{
     STREAM_CHECK_JOBS_MAX, STREAM_CHECK_PAUSE_IDLE, STREAM_CHECK_PAUSE_MAX, STREAM_CHECK_PAUSE_MIN,

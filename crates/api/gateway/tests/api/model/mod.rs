@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use skep_gateway::{BrokerError, Brokers, JobsAvailable, Queries, QueryError, Role, Topology};
+use skep_dispatch::{BrokerError, Brokers, JobsAvailable, Queries, QueryError, Role, Topology};
 use skep_protocol::preview::Preview;
 use skep_protocol::{Command, Key, PartitionId, Rejection, ResponseResult};
 use skep_query::{

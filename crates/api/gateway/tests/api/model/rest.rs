@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use serde_json::Value as Json;
-use skep_gateway::{Brokers, GatewayConfig, Queries, serve_rest};
+use skep_dispatch::{Brokers, Queries};
+use skep_gateway::{GatewayConfig, serve_rest};
 use skep_query::Value;
 use skep_tls::{Listener, Protocol};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

@@ -5,11 +5,10 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use skep_dispatch::{BrokerError, Brokers, JobsAvailable, Queries, QueryError, Topology};
 use skep_engine::tables::prefix;
 use skep_engine::{Context, Engine, EngineConfig, Input, Outcome, Rules, TimeZone};
-use skep_gateway::{
-    BrokerError, Brokers, GatewayConfig, JobsAvailable, Queries, QueryError, Topology, serve_rest,
-};
+use skep_gateway::{GatewayConfig, serve_rest};
 use skep_protocol::preview::Preview;
 use skep_protocol::{Command, FeatureLevel, PartitionId, Position, Record, Rejection, RequestId};
 use skep_query::Question;

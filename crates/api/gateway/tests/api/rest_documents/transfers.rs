@@ -1,6 +1,7 @@
 //! Uploads and downloads of several pieces, with faults.
 
-use skep_gateway::{BrokerError, GatewayConfig};
+use skep_dispatch::BrokerError;
+use skep_gateway::GatewayConfig;
 use skep_protocol::values::{DOCUMENT_TRANSFER_BYTES, StoredDocument};
 use skep_protocol::{Command, DocumentIntent, FeatureLevel, Key, RecordValue};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

@@ -10,11 +10,12 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use skep_gateway::proto::gateway_client::GatewayClient;
-use skep_gateway::{
-    BrokerError, BrokerInfo, Brokers, GATEWAY_VERSION, GatewayConfig, Health, JobWaits,
-    JobsAvailable, PartitionInfo, Queries, QueryError, Role, Topology, serve,
+use skep_dispatch::{
+    BrokerError, BrokerInfo, Brokers, GATEWAY_VERSION, Health, JobWaits, JobsAvailable,
+    PartitionInfo, Queries, QueryError, Role, Topology,
 };
+use skep_gateway::proto::gateway_client::GatewayClient;
+use skep_gateway::{GatewayConfig, serve};
 use skep_protocol::preview::Preview;
 use skep_protocol::values::{ActivatedJob, Job, JobBatch};
 use skep_protocol::{
@@ -159,7 +160,8 @@ impl Brokers for Fake {
         partition: PartitionId,
         command: &'a Command,
     ) -> BoxFuture<'a, Answer> {
-        if let Err(error) = skep_gateway::feature_gate::check_command(self.feature_level(), command)
+        if let Err(error) =
+            skep_dispatch::feature_gate::check_command(self.feature_level(), command)
         {
             return async { Err(error) }.boxed();
         }
@@ -172,7 +174,8 @@ impl Brokers for Fake {
         partition: PartitionId,
         command: &'a Command,
     ) -> BoxFuture<'a, Result<Result<Preview, Rejection>, BrokerError>> {
-        if let Err(error) = skep_gateway::feature_gate::check_dry_run(self.feature_level(), command)
+        if let Err(error) =
+            skep_dispatch::feature_gate::check_dry_run(self.feature_level(), command)
         {
             return async { Err(error) }.boxed();
         }

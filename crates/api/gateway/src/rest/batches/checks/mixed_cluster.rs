@@ -3,6 +3,7 @@
 //!
 //! **Invariant**: it asks only questions that such a broker understands.
 
+use skep_dispatch::batch_items::{in_state, items_of};
 use skep_protocol::values::{
     BatchOperationType as Kind, MappingInstruction, MoveInstruction, ProcessInstanceModification,
 };
@@ -11,7 +12,6 @@ use skep_query::json::{Check, JsonTest};
 use skep_query::{Condition, Count, Entity, Pattern, Relation, Test, Value};
 
 use super::value_tests;
-use crate::commands::batch_items::{in_state, items_of};
 use crate::rest::asked::Asked;
 use crate::rest::dry_runs;
 use crate::rest::problem::Problem;

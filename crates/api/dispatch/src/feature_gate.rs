@@ -16,7 +16,7 @@ pub fn check_command(current: FeatureLevel, command: &Command) -> Result<(), Bro
         )
     })?;
     if let RecordValue::Deployment(deployment) = &command.value
-        && current < FeatureLevel::LATEST
+        && !current.supports(Feature::ExtendedModelSyntax)
     {
         for resource in &deployment.resources {
             let name = &resource.resource_name;
