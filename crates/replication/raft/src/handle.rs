@@ -141,6 +141,7 @@ impl RaftHandle {
             }
             Request::Vote(ask) => {
                 self.check_candidate(from, &ask)?;
+                let ask = rpc::authorize_transfer(ask, self.voting_rights.store.vote());
                 let voted = self.raft.vote(ask).await;
                 let voted = voted.map_err(|error| refused(error.to_string()))?;
                 Ok(rpc::encode_voted(&voted))
@@ -203,8 +204,10 @@ impl RaftHandle {
         self.check_history(&append.vote, append.prev_log_id.into_iter().chain(ids))?;
         let committed = append.leader_commit;
         let appended = self.raft.append_entries(append).await;
-        let appended = appended.map_err(|error| RaftError::Refused(error.to_string()))?;
-        if appended.is_success() {
+        let appended = appended
+            .map(Appended::from)
+            .map_err(|error| RaftError::Refused(error.to_string()))?;
+        if appended == Appended::Success {
             self.stats.heard();
             self.voting_rights.hear_leader(committed);
             self.kept.set_from(keep_from);

@@ -48,11 +48,9 @@ impl Heartbeats {
         while let Ok(Some((sent, answer))) = timeout_at(now + interval / 4, self.open.next()).await
         {
             match answer {
-                Ok(appended) if appended.is_success() => {
-                    self.accepted = self.accepted.max(Some(sent))
-                }
+                Ok(Appended::Success) => self.accepted = self.accepted.max(Some(sent)),
                 // The follower has lost its log, or knows a later leader.
-                Ok(appended) if !appended.is_conflict() || previous.is_some() => {
+                Ok(appended) if appended != Appended::Conflict || previous.is_some() => {
                     return Ok(appended);
                 }
                 Err(error) if sent == now => return Err(error),

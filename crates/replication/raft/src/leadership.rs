@@ -53,6 +53,8 @@ pub(crate) struct Watch {
     membership: Option<LogId>,
     /// Whether the group has neither another voter nor a learner.
     is_alone: bool,
+    /// Whether the timer of heartbeats runs, once this watch has set it.
+    ticks: Option<bool>,
 }
 
 impl Watch {
@@ -76,6 +78,7 @@ impl Watch {
             bounds,
             membership: None,
             is_alone: member.roster.is_alone(),
+            ticks: None,
         }
     }
 
@@ -85,18 +88,21 @@ impl Watch {
         if latest.log_id().is_some() && *latest.log_id() != self.membership {
             self.membership = *latest.log_id();
             let membership = latest.membership();
-            self.stats
-                .set_members(membership.voter_ids().chain(membership.learner_ids()));
+            self.stats.set_members(
+                membership
+                    .voter_ids()
+                    .chain(membership.non_write_voter_ids()),
+            );
             if is_only_member(membership, self.own) != self.is_alone {
                 self.is_alone = !self.is_alone;
                 // A follower may be replaying an old membership, and its leader says what to keep.
                 self.kept.set_alone(self.is_alone && is_elected);
             }
         }
-        if !self.is_alone || is_elected || self.stats.has_led() {
-            self.raft
-                .runtime_config()
-                .tick(!(self.is_alone && is_elected));
+        // Only on a change: the switch wakes openraft, whose new metrics wake this watch.
+        let ticks = !(self.is_alone && is_elected);
+        if self.ticks.replace(ticks) != Some(ticks) {
+            self.raft.runtime_config().tick(ticks);
         }
     }
 

@@ -11,7 +11,7 @@ use openraft::base::{BoxFuture as RaftFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::RPCOption;
 use openraft::raft::{
-    SnapshotResponse, StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse,
+    AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
 };
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
 use tokio::time::Instant;
@@ -23,7 +23,7 @@ use crate::log_store::LogStore;
 use crate::memberships::is_changed;
 use crate::peers::{PeerError, RaftPeers};
 use crate::piggyback::Piggybacking;
-use crate::pipeline::Pipeline;
+use crate::pipeline::{Pipeline, answer_of};
 use crate::rpc::{self, Append, Appended, AskVote, Offered, RpcError, Taken, Voted};
 use crate::stats::RaftStats;
 use crate::types::{Snapshot, TypeConfig, Vote, log_id};
@@ -111,7 +111,7 @@ impl Peer {
         let answer = self.call(request, self.network.time_limit);
         answer.map(move |answer| {
             let appended = rpc::decode_appended(answer?).map_err(|error| unreadable(&error))?;
-            if entries > 0 && appended.is_success() {
+            if entries > 0 && appended == Appended::Success {
                 stats.answered(target, begun.elapsed());
             }
             Ok(appended)
@@ -226,18 +226,20 @@ impl RaftNetworkV2<TypeConfig> for Peer {
         &mut self,
         rpc: Append,
         _option: RPCOption,
-    ) -> Result<Appended, CallError> {
-        self.append(&rpc).await
+    ) -> Result<AppendResult<TypeConfig>, CallError> {
+        let last = rpc.entries.last().map(|entry| entry.log_id);
+        answer_of(
+            self.append(&rpc).await?,
+            rpc.prev_log_id,
+            last.or(rpc.prev_log_id),
+        )
     }
 
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
         option: RPCOption,
-    ) -> RaftFuture<
-        's,
-        Result<BoxStream<'s, Result<StreamAppendResult<TypeConfig>, CallError>>, CallError>,
-    >
+    ) -> RaftFuture<'s, Result<BoxStream<'s, Result<AppendResult<TypeConfig>, CallError>>, CallError>>
     where
         S: Stream<Item = Append> + OptionalSend + Unpin + 'static,
     {
@@ -249,7 +251,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
                     .await
                     .beat(peer, &heartbeat, interval)
                     .await?;
-                Ok(appended.into_stream_result(heartbeat.prev_log_id, heartbeat.prev_log_id))
+                answer_of(appended, heartbeat.prev_log_id, heartbeat.prev_log_id)
             }));
             return Box::pin(futures::future::ready(Ok(answers)));
         }

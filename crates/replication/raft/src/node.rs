@@ -364,8 +364,8 @@ impl RaftNode {
         if options.stands_at_once(&self.store) {
             let member = &self.handle;
             member.voting_rights.end_survey();
-            member.raft.runtime_config().elect(true);
             member.raft.trigger().elect(member.has_others()).await?;
+            member.raft.runtime_config().elect(true);
             self.waiting = Some(tokio::spawn(marking));
             return Ok(());
         }

@@ -9,9 +9,10 @@ use std::task::{Context, Poll};
 use futures::future::BoxFuture;
 use futures::stream::FuturesOrdered;
 use futures::{FutureExt, Stream};
-use openraft::raft::StreamAppendResult;
+use openraft::raft::{AppendError, AppendResult};
 
-use crate::network::{CallError, Peer};
+use crate::network::{CallError, Peer, call_error};
+use crate::peers::PeerError;
 use crate::rpc::{Append, Appended};
 use crate::types::{LogId, TypeConfig, payload_bytes};
 
@@ -23,7 +24,7 @@ const REQUESTS_MAX: usize = 64;
 /// the largest size, or a second of a fast network for a member that catches up.
 const BYTES_MAX: usize = 8 << 20;
 
-type Answer = StreamAppendResult<TypeConfig>;
+type Answer = AppendResult<TypeConfig>;
 
 struct Answered {
     bytes: usize,
@@ -69,20 +70,22 @@ impl<'a, S> Pipeline<'a, S> {
     }
 }
 
-fn answer_of(
+/// The answer to the entries after `previous` up to `last`, as openraft expects it.
+pub(crate) fn answer_of(
     appended: Appended,
     previous: Option<LogId>,
     last: Option<LogId>,
 ) -> Result<Answer, CallError> {
-    if previous.is_none() && appended.is_conflict() {
+    match (appended, previous) {
+        (Appended::Success, _) => Ok(Ok(last)),
+        (Appended::HigherVote(vote), _) => Ok(Err(AppendError::HigherVote(vote))),
+        (Appended::Conflict, Some(log_id)) => Ok(Err(AppendError::Conflict { log_id, hint: None })),
         // Nothing can conflict with the beginning of the log, so a member that reports this cannot
         // be trusted.
-        let error = crate::peers::PeerError::Refused("a conflict before the first entry".into());
-        return Err(CallError::Unreachable(openraft::errors::Unreachable::new(
-            &error,
-        )));
+        (Appended::Conflict, None) => Err(call_error(&PeerError::Refused(
+            "a conflict before the first entry".into(),
+        ))),
     }
-    Ok(appended.into_stream_result(previous, last))
 }
 
 impl<S: Stream<Item = Append> + Unpin> Stream for Pipeline<'_, S> {

@@ -179,7 +179,7 @@ impl RaftHandle {
         let membership = latest.membership();
         Members {
             voters: membership.voter_ids().collect(),
-            learners: membership.learner_ids().collect(),
+            learners: membership.non_write_voter_ids().collect(),
             is_settled: is_committed && membership.get_joint_config().len() == 1,
         }
     }
@@ -347,7 +347,7 @@ impl RaftHandle {
             },
         ];
         let (group, voters) = (self.group, next.get_joint_config().clone());
-        let learners: Vec<u64> = next.learner_ids().collect();
+        let learners: Vec<u64> = next.non_write_voter_ids().collect();
         let appended = (self.raft).append_membership(next, EntryPayload::Blank, unchanged);
         match appended.await {
             Ok(_) => {

@@ -6,7 +6,8 @@
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, TransferLeaderRequest, VoteRequest,
+    VoteResponse,
 };
 
 use crate::codec::{self, CodecError, take_u8, take_u64};
@@ -17,7 +18,6 @@ const VERSION: u8 = 1;
 pub(crate) const INDEX_MAX: u64 = 1 << 62;
 
 pub(crate) type Append = AppendEntriesRequest<TypeConfig>;
-pub(crate) type Appended = AppendEntriesResponse<TypeConfig>;
 pub(crate) type AskVote = VoteRequest<TypeConfig>;
 pub(crate) type Voted = VoteResponse<TypeConfig>;
 pub(crate) type Transfer = TransferLeaderRequest<TypeConfig>;
@@ -57,6 +57,25 @@ pub(crate) enum Request {
     Survey,
     /// Asks the leader to append the membership again.
     Restate,
+}
+
+/// A member's answer to entries. It never accepts only a part of them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Appended {
+    Success,
+    /// Its log lacks the entry before them.
+    Conflict,
+    HigherVote(Vote),
+}
+
+impl From<AppendResult<TypeConfig>> for Appended {
+    fn from(result: AppendResult<TypeConfig>) -> Appended {
+        match result {
+            Ok(_) => Appended::Success,
+            Err(AppendError::Conflict { .. }) => Appended::Conflict,
+            Err(AppendError::HigherVote(vote)) => Appended::HigherVote(vote),
+        }
+    }
 }
 
 /// What a member tells another one that starts.
@@ -145,7 +164,7 @@ fn encode_ask(kind: u8, ask: &AskVote) -> Bytes {
     let mut out = begin(kind, 64);
     put_vote(&mut out, &ask.vote);
     put_log_id(&mut out, ask.last_log_id.as_ref());
-    out.put_u8(u8::from(ask.leadership_transfer));
+    out.put_u8(u8::from(ask.leadership_transfer_from.is_some()));
     out.freeze()
 }
 
@@ -264,8 +283,20 @@ fn take_ask(bytes: &mut Bytes) -> Result<AskVote, RpcError> {
     let vote = take_vote(bytes)?;
     let last_log_id = take_log_id(bytes)?;
     let mut ask = AskVote::new(vote, last_log_id);
-    ask.leadership_transfer = take_flag(bytes)?;
+    // The request does not name the leader that hands over; `authorize_transfer` finds it.
+    ask.leadership_transfer_from = take_flag(bytes)?.then_some(vote);
     Ok(ask)
+}
+
+/// Lets a leadership transfer override the lease of the leader that this member follows, if that
+/// one has asked for it: it is then the leader of the term before the candidate's.
+pub(crate) fn authorize_transfer(mut ask: AskVote, own: Option<Vote>) -> AskVote {
+    let leader = own
+        .map(|own| own.leader_id)
+        .filter(|own| own.term + 1 == ask.vote.leader_id.term);
+    let leader = leader.map(|leader| vote(leader.term, leader.voted_for, true));
+    ask.leadership_transfer_from = ask.leadership_transfer_from.and(leader);
+    ask
 }
 
 const SUCCESS: u8 = 0;
@@ -275,8 +306,7 @@ const HIGHER_VOTE: u8 = 2;
 pub(crate) fn encode_appended(appended: &Appended) -> Bytes {
     let mut out = begin(APPEND, 32);
     match appended {
-        // Our members never accept only part of a request.
-        Appended::Success | Appended::PartialSuccess(_) => out.put_u8(SUCCESS),
+        Appended::Success => out.put_u8(SUCCESS),
         Appended::Conflict => out.put_u8(CONFLICT),
         Appended::HigherVote(vote) => {
             out.put_u8(HIGHER_VOTE);

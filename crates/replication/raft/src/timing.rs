@@ -42,16 +42,14 @@ pub(crate) fn config(
         max_in_snapshot_log_to_keep: 0,
         // A single member has no heartbeats to send or receive. `leadership.rs` follows changes.
         enable_tick: several,
-        // With several members, each starts elections only when that is safe, see
-        // `startup.rs`.
-        enable_elect: !several,
+        // Each member starts elections only when that is safe, see `startup.rs`. That includes a
+        // former leader.
+        enable_elect: false,
+        enable_leader_restore: Some(false),
         enable_pre_vote: Some(true),
-        // With several members, a leader sends entries before they are durable on its own disk.
-        // After a crash, it must not reuse their ids for others.
-        enable_leader_restore: Some(!several),
         // A member may come back without its log, and then gets a snapshot.
         allow_log_reversion: Some(true),
-        backoff: "20ms 50ms 100ms ...300ms".to_owned(),
+        backoff: Some("20ms 50ms 100ms ...300ms".to_owned()),
         ..Config::default()
     }
 }
@@ -64,9 +62,9 @@ mod tests {
     #[test]
     fn member_of_a_group_starts_without_standing_for_election() {
         let second = Duration::from_secs(1);
-        for (several, stands) in [(false, true), (true, false)] {
+        for several in [false, true] {
             let config = config(1, several, 0, second / 10, second);
-            assert_eq!(config.enable_elect, stands);
+            assert!(!config.enable_elect && config.enable_leader_restore == Some(false));
         }
     }
 

@@ -22,7 +22,9 @@ impl openraft::RaftTypeConfig for TypeConfig {
     type Term = u64;
     type LeaderId = LeaderId;
     type Vote = openraft::impls::Vote<LeaderId>;
-    type Payload = openraft::EntryPayload<Proposal, u64, ()>;
+    type Membership = Membership;
+    type MembershipEdit = openraft::ChangeMembers<u64, ()>;
+    type Payload = openraft::EntryPayload<Proposal, Membership>;
     type Entry =
         openraft::Entry<<LeaderId as openraft::vote::RaftLeaderId>::Committed, Self::Payload>;
     type AsyncRuntime = crate::runtime::Runtime;

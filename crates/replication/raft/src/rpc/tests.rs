@@ -32,7 +32,7 @@ fn offered() -> Offered {
 
 fn requests() -> [Bytes; 9] {
     let mut ask = AskVote::new(vote(6, 1, false), Some(log_id(9, 5)));
-    ask.leadership_transfer = true;
+    ask.leadership_transfer_from = Some(ask.vote);
     [
         encode_append(&append(), 4, false),
         encode_vote(&ask),
@@ -188,4 +188,20 @@ fn hostile_bytes_are_refused() {
         decode_request(Bytes::from_static(&[2, 1])).unwrap_err(),
         RpcError::Version(2)
     );
+}
+
+#[test]
+fn transfer_overrides_only_the_lease_of_the_preceding_term() {
+    let leader = vote(4, 1, true);
+    let authority = |from, own| {
+        let mut ask = AskVote::new(vote(5, 2, false), None);
+        ask.leadership_transfer_from = from;
+        let Ok(Request::Vote(ask)) = decode_request(encode_vote(&ask)) else {
+            panic!("it is no vote request");
+        };
+        authorize_transfer(ask, Some(own)).leadership_transfer_from
+    };
+    assert_eq!(authority(Some(leader), leader), Some(leader));
+    assert_eq!(authority(Some(leader), vote(5, 3, true)), None);
+    assert_eq!(authority(None, leader), None);
 }
