@@ -13,7 +13,7 @@ use tonic::Code;
 
 use crate::limits::RATE_LIMITED_TENANTS_MAX;
 use crate::pollers::Pollers;
-use crate::rest::routes::table;
+use crate::rest::routes::Route;
 use crate::rpc::CALLS;
 use crate::skipped_workers::SkippedWorkers;
 
@@ -55,18 +55,21 @@ const STATUSES: [u16; 19] = [
 pub struct CallStats {
     calls: [[Histogram; CODES.len()]; METHODS],
     /// By route in the table, and one more for unknown paths. Most combinations never occur.
-    requests: Vec<[OnceLock<Box<Histogram>>; STATUSES.len()]>,
+    requests: OnceLock<(&'static [Route], Vec<RouteCounts>)>,
     rate_limited: Mutex<BTreeMap<Tenant, u64>>,
-    pub(crate) skipped: SkippedWorkers,
+    pub skipped: SkippedWorkers,
     /// The workers that ask for jobs.
     pub pollers: Pollers,
 }
+
+/// The requests to one route, by status.
+type RouteCounts = [OnceLock<Box<Histogram>>; STATUSES.len()];
 
 impl Default for CallStats {
     fn default() -> CallStats {
         CallStats {
             calls: from_fn(|_| from_fn(|_| Histogram::new(TOOK))),
-            requests: (0..=table().len()).map(|_| Default::default()).collect(),
+            requests: OnceLock::new(),
             rate_limited: Mutex::default(),
             skipped: SkippedWorkers::default(),
             pollers: Pollers::default(),
@@ -127,9 +130,21 @@ impl CallStats {
 
     /// Counts an answered REST request by the place of its route in the table; `None` if there is
     /// no such route.
-    pub(crate) fn end_request(&self, route: Option<usize>, status: StatusCode, took: Duration) {
+    pub fn end_request(
+        &self,
+        table: &'static [Route],
+        route: Option<usize>,
+        status: StatusCode,
+        took: Duration,
+    ) {
         let status = STATUSES.iter().position(|one| *one == status.as_u16());
-        let of_route = &self.requests[route.unwrap_or(table().len())];
+        let (_, requests) = self.requests.get_or_init(|| {
+            (
+                table,
+                (0..=table.len()).map(|_| Default::default()).collect(),
+            )
+        });
+        let of_route = &requests[route.unwrap_or(table.len())];
         let histogram = &of_route[status.unwrap_or(STATUSES.len() - 1)];
         histogram
             .get_or_init(|| Box::new(Histogram::new(TOOK)))
@@ -161,8 +176,11 @@ impl CallStats {
     /// All counts of REST requests.
     pub fn requests_seen(&self) -> Vec<RequestsSeen> {
         let mut seen = Vec::new();
-        for (place, of_route) in self.requests.iter().enumerate() {
-            let route = table().get(place);
+        let Some((table, requests)) = self.requests.get() else {
+            return seen;
+        };
+        for (place, of_route) in requests.iter().enumerate() {
+            let route = table.get(place);
             for (histogram, status) in of_route.iter().zip(STATUSES) {
                 if let Some(histogram) = histogram.get() {
                     seen.push(RequestsSeen {
@@ -225,14 +243,20 @@ mod tests {
     #[test]
     fn requests_are_counted_by_route_and_status() {
         let stats = CallStats::default();
-        let topology = table().iter().position(|route| route.path == "/topology");
-        stats.end_request(topology, StatusCode::OK, Duration::from_millis(3));
-        stats.end_request(None, StatusCode::IM_A_TEAPOT, Duration::ZERO);
+        let table = &*crate::rest::routes::commands().leak();
+        let activation = table
+            .iter()
+            .position(|route| route.path == "/jobs/activation");
+        stats.end_request(table, activation, StatusCode::OK, Duration::from_millis(3));
+        stats.end_request(table, None, StatusCode::IM_A_TEAPOT, Duration::ZERO);
         let seen = stats.requests_seen();
         let seen = seen
             .iter()
             .map(|one| (one.method, &*one.path, one.status, one.took.count));
-        let expected = [("GET", "/v2/topology", 200, 1), ("UNKNOWN", "/**", 500, 1)];
+        let expected = [
+            ("POST", "/v2/jobs/activation", 200, 1),
+            ("UNKNOWN", "/**", 500, 1),
+        ];
         assert_eq!(seen.collect::<Vec<_>>(), expected);
     }
 }

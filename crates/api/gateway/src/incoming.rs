@@ -7,7 +7,7 @@ use skep_auth::Peer;
 
 /// The origin of a connection's calls. Clones share their state.
 #[derive(Clone)]
-pub struct Client(pub(crate) Arc<Peer>);
+pub struct Client(pub Arc<Peer>);
 
 impl Client {
     /// The client behind a connection from `address`.

@@ -16,35 +16,38 @@
 //! **Absent on purpose**: engine, state, Raft, files but those of users and secrets, reading the configuration, the network to the
 //! brokers.
 
-mod access;
+// The macros of `rest::shape` name this crate in attributes, where `$crate` is not available.
+extern crate self as skep_gateway;
+
+pub mod access;
 mod call_stats;
-mod commands;
-mod config;
+pub mod commands;
+pub mod config;
 mod console;
 mod coverage;
-mod documents;
-mod failure;
+pub mod documents;
+pub mod failure;
 mod grpc;
 mod health;
 mod identity;
 mod identity_recovery;
-mod incoming;
+pub mod incoming;
 mod job_scopes;
 mod job_streams;
-mod limits;
-mod operations;
+pub mod limits;
+pub mod operations;
 mod pollers;
 pub mod proto;
 mod purge;
-mod rest;
-mod retry;
+pub mod rest;
+pub mod retry;
 mod routing;
 mod rpc;
-mod secrets;
+pub mod secrets;
 mod server;
-mod sign_in;
+pub mod sign_in;
 mod skipped_workers;
-mod stored_documents;
+pub mod stored_documents;
 mod trace_context;
 
 pub use access::{ProtectionGate, Rule, TenantLimits};
@@ -60,8 +63,7 @@ pub use incoming::Client;
 pub use operations::Operations;
 pub use pollers::Pollers;
 pub use purge::{LastPurge, Purges};
-pub use rest::routes::rest_rules;
-pub use rest::{PermissionCheck, RestorationClient, change_clock, rest_routes, serve_rest};
+pub use rest::{RestApi, rest_routes, serve_rest};
 pub use rpc::CALLS;
 pub use secrets::SecretStore;
 pub use server::serve;

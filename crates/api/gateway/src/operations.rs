@@ -27,7 +27,7 @@ pub trait Operations: Debug + Send + Sync + 'static {
 }
 
 /// The failure of a command that only test mode allows, as an error of the admin service.
-pub(crate) fn request_error(failure: Failure) -> RequestError {
+pub fn request_error(failure: Failure) -> RequestError {
     let kind = match failure.code() {
         Code::FailedPrecondition | Code::AlreadyExists => RequestError::Forbidden,
         Code::InvalidArgument => RequestError::Invalid,

@@ -85,7 +85,7 @@ struct Credentials {
 }
 
 /// What the browser has to keep from now on, if that has changed.
-pub(crate) type Renewed = Vec<HeaderValue>;
+pub type Renewed = Vec<HeaderValue>;
 
 impl SignIn {
     /// `None` if nobody needs to, or can.
@@ -301,7 +301,7 @@ pub(crate) fn asked_by_page(headers: &HeaderMap) -> bool {
 }
 
 /// Whether a request came with a session.
-pub(crate) fn has_session(headers: &HeaderMap) -> bool {
+pub fn has_session(headers: &HeaderMap) -> bool {
     SESSION.of(headers).is_some()
 }
 
@@ -311,7 +311,7 @@ fn client(head: &Parts) -> &Client {
 }
 
 /// The cookies that store a session, in answer to a request with these headers.
-pub(crate) fn session_cookies(session: &str, headers: &HeaderMap) -> Result<Renewed, Problem> {
+pub fn session_cookies(session: &str, headers: &HeaderMap) -> Result<Renewed, Problem> {
     SESSION.set(session, is_secure(headers))
 }
 
@@ -324,7 +324,7 @@ fn has_form(headers: &HeaderMap) -> bool {
     kind.is_some_and(|kind| kind.starts_with(b"application/x-www-form-urlencoded"))
 }
 
-pub(crate) fn with_cookies(mut response: Response, cookies: Vec<HeaderValue>) -> Response {
+pub fn with_cookies(mut response: Response, cookies: Vec<HeaderValue>) -> Response {
     for cookie in cookies {
         response.headers_mut().append(header::SET_COOKIE, cookie);
     }

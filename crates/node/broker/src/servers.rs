@@ -261,7 +261,12 @@ pub async fn serve_clients(
         .is_some_and(|rest| rest.with_management)
     {
         let until = shutdown::requested(stopped.clone());
-        management.serve_beside(rest_routes(served_as.clone(), brokers.clone(), until));
+        management.serve_beside(rest_routes(
+            skep_rest::api(),
+            served_as.clone(),
+            brokers.clone(),
+            until,
+        ));
     }
     let rest = serve_rest(
         network,
@@ -409,7 +414,7 @@ async fn serve_rest(
     let stopped = shutdown::requested(stopped.clone());
     let brokers = Arc::clone(&monitor.router);
     servers.push(tokio::spawn(async move {
-        skep_gateway::serve_rest(listener, gateway, brokers, stopped).await;
+        skep_gateway::serve_rest(listener, skep_rest::api(), gateway, brokers, stopped).await;
     }));
     Ok(Some(bound))
 }

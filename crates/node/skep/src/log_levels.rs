@@ -39,7 +39,7 @@ const ZEEBE: [(&str, &str); 11] = [
 ];
 
 /// Modules that write logs.
-const MODULES: [&str; 22] = [
+const MODULES: [&str; 23] = [
     "openraft",
     "skep",
     "skep_admin",
@@ -59,6 +59,7 @@ const MODULES: [&str; 22] = [
     "skep_partition",
     "skep_raft",
     "skep_recovery",
+    "skep_rest",
     "skep_store",
     "skep_tls",
     "skep_transport",

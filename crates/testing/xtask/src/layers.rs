@@ -22,7 +22,7 @@ const OWNERS: &[(&str, &[&str])] = &[
     ("tokio-postgres", &["postgres"]),
     ("rskafka", &["push"]),
     ("object_store", &["blob"]),
-    ("axum", &["management", "gateway", "tls"]),
+    ("axum", &["management", "gateway", "rest", "tls"]),
     ("hyper", &["http-client", "tls", "load"]),
     ("hyper-util", &["http-client", "tls", "load"]),
     ("h2", &["gateway"]),

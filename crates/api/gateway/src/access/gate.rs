@@ -23,10 +23,7 @@ pub trait ProtectionGate: Debug + Send + Sync {
 
 impl GatewayConfig {
     /// The check that a request must pass before its admission; `None` once the node is verified.
-    pub(crate) fn gate(
-        &self,
-        rule: impl FnOnce() -> Rule,
-    ) -> Option<BoxFuture<'_, Result<(), Failure>>> {
+    pub fn gate(&self, rule: impl FnOnce() -> Rule) -> Option<BoxFuture<'_, Result<(), Failure>>> {
         let gate = self.protection.as_ref().filter(|it| !it.is_verified())?;
         let rule = Some(rule()).filter(|rule| *rule != Rule::Open)?;
         Some(Box::pin(async move {

@@ -3,65 +3,28 @@
 //! `/v1` has the paths of Zeebe 8.5. A refused request is answered with a problem document, whose
 //! `detail` is the text that a gRPC client gets for the same reason.
 
-mod activation;
-mod ad_hoc;
-mod admin;
-mod agents;
-mod asked;
-mod backup_checks;
-mod backup_history;
-mod backups;
-mod batch_dry_runs;
-mod batches;
-mod brokers;
-mod clock;
-mod cluster;
-mod cluster_backups;
-mod cluster_state;
-mod cluster_variables;
-mod conditionals;
-mod decisions;
-mod documents;
-mod dry_runs;
-mod elements;
-mod expressions;
-mod global_listeners;
-mod identity;
-mod instances;
-mod jobs;
-mod joins;
-mod live;
-mod mcp;
-mod messages;
-mod modification;
-mod multipart;
-mod older;
-mod openapi;
-mod permission_check;
-mod problem;
-mod rebalance;
-mod recovery;
-mod resources;
-mod restoration;
-mod restoration_client;
-mod restoration_inputs;
-mod restoration_jobs;
-mod retry_backoffs;
+pub mod activation;
+pub mod admin;
+pub mod asked;
+pub mod decisions;
+pub mod documents;
+pub mod dry_runs;
+pub mod elements;
+pub mod instances;
+pub mod jobs;
+pub mod live;
+pub mod messages;
+pub mod multipart;
+pub mod older;
+pub mod problem;
 pub mod routes;
-mod search;
-mod secrets;
-mod shape;
-mod skipped_workers;
-mod standby;
-mod strict;
-mod timers;
-mod usage;
-mod user_tasks;
-mod whole_cluster;
+pub mod search;
+pub mod shape;
+pub mod user_tasks;
 
-pub(crate) use asked::{kind as media_type, read as read_body};
-pub(crate) use multipart::percent_decoded;
-pub(crate) use problem::Problem;
+pub use asked::{kind as media_type, read as read_body};
+pub use multipart::percent_decoded;
+pub use problem::Problem;
 
 use std::future::Future;
 use std::sync::Arc;
@@ -83,11 +46,8 @@ use tokio::time::{Instant, timeout};
 use tracing::warn;
 
 use self::asked::Asked;
-pub use self::clock::change_clock;
 use self::live::Live;
-pub use self::permission_check::PermissionCheck;
-pub use self::restoration_client::RestorationClient;
-use self::routes::{Route, table};
+use self::routes::Route;
 use crate::access::{Caller, Rule};
 use crate::commands::Gateway;
 use crate::config::GatewayConfig;
@@ -98,10 +58,20 @@ use crate::limits::SHUTDOWN_GRACE;
 use crate::sign_in::check_unasked;
 use crate::stored_documents::Documents;
 
+/// What is served.
+#[derive(Clone, Copy)]
+pub struct RestApi {
+    /// The table of routes.
+    pub routes: &'static [Route],
+    /// Paths with a protocol of their own.
+    pub other_paths: fn(&GatewayConfig) -> Router<Served>,
+}
+
 /// Creates the router, for a server that also has other paths. Each request must have its
 /// connection's [`Client`] among its extensions.
 /// When `shutdown` completes, waiting requests end.
 pub fn rest_routes<B: Brokers + Queries>(
+    api: RestApi,
     config: GatewayConfig,
     brokers: Arc<B>,
     shutdown: impl Future<Output = ()> + Send + 'static,
@@ -112,13 +82,14 @@ pub fn rest_routes<B: Brokers + Queries>(
         shutdown.await;
         stop.send_replace(true);
     });
-    router(gateway, brokers)
+    router(api, gateway, brokers)
 }
 
 /// Serves until `shutdown` completes, and then until open requests have ended or the grace period
 /// is over.
 pub async fn serve_rest<B: Brokers + Queries>(
     listener: Listener,
+    api: RestApi,
     config: GatewayConfig,
     brokers: Arc<B>,
     shutdown: impl Future<Output = ()>,
@@ -129,7 +100,13 @@ pub async fn serve_rest<B: Brokers + Queries>(
         shutdown.await;
         stop.send_replace(true);
     };
-    skep_tls::serve_http1(listener, router(gateway, brokers), Client::at, shutdown).await;
+    skep_tls::serve_http1(
+        listener,
+        router(api, gateway, brokers),
+        Client::at,
+        shutdown,
+    )
+    .await;
     // `None` once the last poll has ended, which may have to return jobs.
     if timeout(SHUTDOWN_GRACE, out_of_use.recv()).await.is_err() {
         warn!(grace = ?SHUTDOWN_GRACE, "requests were still open when the REST API stopped");
@@ -138,18 +115,20 @@ pub async fn serve_rest<B: Brokers + Queries>(
 
 /// What all requests share.
 #[derive(Clone)]
-struct Served {
-    gateway: Arc<Gateway>,
+pub struct Served {
+    routes: &'static [Route],
+    /// The gateway.
+    pub gateway: Arc<Gateway>,
     queries: Arc<dyn Queries>,
     console: Option<Arc<Console>>,
     live: Arc<Live>,
     documents: Arc<Documents>,
 }
 
-fn router(gateway: Arc<Gateway>, queries: Arc<dyn Queries>) -> Router {
+fn router(api: RestApi, gateway: Arc<Gateway>, queries: Arc<dyn Queries>) -> Router {
     let console = Console::of(&gateway.config, &gateway.directory);
-    let mut router = mcp::routes(&gateway.config);
-    for (place, route) in table().iter().enumerate() {
+    let mut router = (api.other_paths)(&gateway.config);
+    for (place, route) in api.routes.iter().enumerate() {
         let answer = move |State(served): State<Served>,
                            parameters: Result<RawPathParams, RawPathParamsRejection>,
                            request: Request| {
@@ -192,6 +171,7 @@ fn router(gateway: Arc<Gateway>, queries: Arc<dyn Queries>) -> Router {
             "There is something at this path, but not for this method",
         ))
         .with_state(Served {
+            routes: api.routes,
             documents: Arc::new(Documents::new(&gateway.config, gateway.brokers.clone())),
             gateway,
             queries,
@@ -222,18 +202,19 @@ fn missing_api(path: &str) -> Option<&'static str> {
 type Answered = BoxFuture<'static, Result<Response, Problem>>;
 
 /// Answers a request for the route at `place` in the table, with the values in its path.
-fn serve_route(
+pub fn serve_route(
     served: Served,
     request: Request,
     place: usize,
     parameters: Vec<String>,
 ) -> impl Future<Output = Response> {
+    let route = &served.routes[place];
     serve(served, request, Some(place), move |asked, body, stream| {
         let asked = Asked {
             parameters,
             ..asked
         };
-        table()[place].run(asked, body, stream)
+        route.run(asked, body, stream)
     })
 }
 
@@ -250,7 +231,7 @@ async fn serve(
     let uri = head.uri.clone();
     let console = served.console.clone();
     let mut visit = Visit::default();
-    let route = place.and_then(|place| table().get(place));
+    let route = place.and_then(|place| served.routes.get(place));
     let config = &served.gateway.config;
     let answered = async {
         let is_operator = head.extensions.get::<Operator>().is_some();
@@ -307,7 +288,7 @@ async fn serve(
     leave_inactive_site(&served.gateway, &mut response);
     config
         .calls
-        .end_request(place, response.status(), begun.elapsed());
+        .end_request(served.routes, place, response.status(), begun.elapsed());
     response
 }
 
@@ -320,7 +301,7 @@ fn is_new_work(path: &str) -> bool {
 
 /// Closes the connection unless the site is the primary, since a TCP proxy chooses the site only for
 /// a new one. This includes reads, which would otherwise stay on a standby and lag unnoticed.
-fn leave_inactive_site(gateway: &Gateway, response: &mut Response) {
+pub fn leave_inactive_site(gateway: &Gateway, response: &mut Response) {
     if gateway.brokers.topology().require_primary().is_err() {
         let close = header::HeaderValue::from_static("close");
         response.headers_mut().insert(header::CONNECTION, close);
@@ -328,7 +309,7 @@ fn leave_inactive_site(gateway: &Gateway, response: &mut Response) {
 }
 
 /// The caller of a request; 401 without valid credentials, or 429 after too many failures.
-async fn admit(gateway: &Gateway, head: &Parts, rule: Rule) -> Result<Caller, Problem> {
+pub async fn admit(gateway: &Gateway, head: &Parts, rule: Rule) -> Result<Caller, Problem> {
     let Some(admission) = &gateway.admission else {
         return Ok(Caller::UNCHECKED);
     };
@@ -345,7 +326,7 @@ async fn admit(gateway: &Gateway, head: &Parts, rule: Rule) -> Result<Caller, Pr
 }
 
 /// The problem of a client that is not let in.
-pub(crate) fn refused(denied: Denied, authenticator: &Authenticator) -> Problem {
+pub fn refused(denied: Denied, authenticator: &Authenticator) -> Problem {
     let problem = Problem::from(Failure::Denied(denied));
     match problem.status() {
         StatusCode::UNAUTHORIZED => {

@@ -79,6 +79,7 @@ fn in_json(field: &str) -> String {
 
 /// Defines types of requests. A field that is absent or null has its default; one that is no
 /// `Option`, list or `bool` is required, which its handler checks.
+#[macro_export]
 macro_rules! requests {
     ($( $(#[doc = $doc:literal])+ $name:ident {
         $( $(#[doc = $about:literal])* $field:ident: $type:ty ),* $(,)?
@@ -88,7 +89,7 @@ macro_rules! requests {
         #[serde(rename_all = "camelCase", default)]
         pub struct $name { $(
             $(#[doc = $about])*
-            #[serde(deserialize_with = "crate::rest::shape::or_default")]
+            #[serde(deserialize_with = "skep_gateway::rest::shape::or_default")]
             pub $field: $type
         ),* }
 
@@ -108,6 +109,7 @@ macro_rules! requests {
 }
 
 /// Defines types of answers. Every field is always there.
+#[macro_export]
 macro_rules! answers {
     ($( $(#[doc = $doc:literal])+ $name:ident {
         $( $(#[doc = $about:literal])* $field:ident: $type:ty ),* $(,)?
@@ -132,7 +134,7 @@ macro_rules! answers {
     )+ };
 }
 
-pub(crate) use {answers, requests};
+pub use {answers, requests};
 
 /// Reads a field; null is its default.
 pub fn or_default<'de, T, D>(deserializer: D) -> Result<T, D::Error>

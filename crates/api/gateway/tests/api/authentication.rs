@@ -98,7 +98,13 @@ async fn requests_with_invalid_credentials_get_401_and_then_429() {
         Listener::new(listener, Protocol::Http1, None, 1000).unwrap(),
         std::future::pending(),
     );
-    tokio::spawn(serve_rest(listener, config(), brokers, never));
+    tokio::spawn(serve_rest(
+        listener,
+        skep_rest::api(),
+        config(),
+        brokers,
+        never,
+    ));
     let asked = async |path: &str, header: Option<String>| {
         let mut stream = TcpStream::connect(address).await.unwrap();
         let header = header.map_or(String::new(), |one| format!("authorization: {one}\r\n"));

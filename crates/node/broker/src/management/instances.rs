@@ -11,12 +11,12 @@ use skep_admin::{ListDiverged, Reply, StartInstanceRestoration};
 use skep_blob::BlobRef;
 use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
-use skep_gateway::RestorationClient;
 use skep_protocol::node_message::SiteRole;
 use skep_query::Entity;
 use skep_recovery::diverged::Divergences;
 use skep_recovery::instances::{Cluster, Jobs, Limits, Refusal, Restorer, Submission, Submitted};
 use skep_recovery::past::PastError;
+use skep_rest::RestorationClient;
 
 use crate::management::ManagedNode;
 

@@ -17,12 +17,13 @@ use skep_backup_service::scheduler::requests::report_schedule;
 use skep_cluster::drain::coordinator::flush;
 use skep_cluster::router;
 use skep_config::BrokerConfig;
-use skep_gateway::{Purges, change_clock};
+use skep_gateway::Purges;
 use skep_management::Node as _;
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
 use skep_protocol::{Fence, PartitionId};
 use skep_recovery::checks::Checks;
 use skep_recovery::planning::preview;
+use skep_rest::change_clock;
 use skep_system::clock::now_ms;
 
 use crate::management::{LEADER_TIMEOUT, ManagedNode, instances, recovery, refused, report};

@@ -1,8 +1,9 @@
 //! Connects the management API to the gateway's check of permissions.
 
 use futures::future::BoxFuture;
-use skep_gateway::{Client, GatewayConfig, PermissionCheck};
+use skep_gateway::{Client, GatewayConfig};
 use skep_management::{Api, Callers, HeaderMap, Required};
+use skep_rest::PermissionCheck;
 
 /// Lets the management API admit the callers of a gateway.
 pub fn admit(api: &Api, gateway: &GatewayConfig) {

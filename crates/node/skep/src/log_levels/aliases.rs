@@ -1,4 +1,4 @@
-//! Keeps the logger names of earlier releases working for modules that have left `skep_broker`.
+//! Keeps the logger names of earlier releases working for modules that have moved.
 
 /// Earlier and present prefixes of log targets.
 const MOVED: &[(&str, &str)] = &[
@@ -32,6 +32,7 @@ const MOVED: &[(&str, &str)] = &[
     ("skep_broker::local", "skep_cluster::local_partitions"),
     ("skep_broker::nodes", "skep_cluster::peers"),
     ("skep_broker::transfer", "skep_cluster::catch_up"),
+    ("skep_gateway::rest", "skep_rest"),
 ];
 
 /// Adds directives for the present names. A directive that itself uses a present name comes later,

@@ -19,6 +19,7 @@ impl Rest {
         let address = listener.local_addr().unwrap().to_string();
         tokio::spawn(serve_rest(
             Listener::new(listener, Protocol::Http1, None, 1000).unwrap(),
+            skep_rest::api(),
             GatewayConfig::default(),
             brokers,
             std::future::pending(),

@@ -144,6 +144,7 @@ impl Cluster {
         let listener = Listener::new(listener, Protocol::Http1, None, 1000).unwrap();
         tokio::spawn(serve_rest(
             listener,
+            skep_rest::api(),
             config,
             Arc::new(self.clone()),
             std::future::pending(),

@@ -45,6 +45,7 @@ impl Rest {
         let never = std::future::pending();
         tokio::spawn(serve_rest(
             Listener::new(listener, Protocol::Http1, None, 1000).unwrap(),
+            skep_rest::api(),
             config,
             brokers.clone(),
             never,

@@ -4,8 +4,9 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use skep_gateway::{CALLS, Rule, rest_rules};
+use skep_gateway::{CALLS, Rule};
 use skep_protocol::access::{Permission as P, ResourceType as R};
+use skep_rest::rest_rules;
 
 use super::calls::Grpc;
 use super::objects::{Objects, split};

@@ -1,0 +1,108 @@
+//! Evaluation of FEEL expressions, for connectors and for people who try them out.
+
+use skep_feel::{Environment, Expression, Value};
+use skep_gateway::commands;
+use skep_gateway::rest::asked::{Asked, Json};
+use skep_gateway::rest::problem::Problem;
+use skep_gateway::rest::shape::{Document, Key, answers, requests};
+use skep_gateway::stored_documents::now;
+use skep_protocol::values;
+
+requests! {
+    /// What to evaluate.
+    ExpressionToEvaluate {
+        /// FEEL after a `=`; any other text is its own result.
+        expression: String,
+        variables: Document,
+        tenant_id: Option<String>,
+        /// A process instance or element instance whose variables are used, too.
+        scope_key: Option<Key>,
+    }
+}
+
+answers! {
+    /// An evaluated expression.
+    EvaluatedExpression {
+        expression: String,
+        /// Any JSON.
+        result: Document,
+        warnings: Vec<ExpressionWarning>,
+        /// Secrets that the expression refers to; the result has the references.
+        referenced_secrets: Vec<ReferencedSecret>,
+    }
+    /// Why a part of the result is null.
+    ExpressionWarning { message: String }
+    /// A secret, whose value `POST /v2/secrets/resolve` gives.
+    ReferencedSecret { store_id: &'static str, secret_name: String }
+}
+
+/// Evaluates an expression.
+pub async fn evaluate(
+    asked: Asked,
+    sent: ExpressionToEvaluate,
+) -> Result<Json<EvaluatedExpression>, Problem> {
+    let terms = match sent.tenant_id.as_deref().unwrap_or_default() {
+        // A scope has a tenant of its own.
+        "" if sent.scope_key.is_some_and(|key| key.0 != 0) => asked.terms(),
+        id => asked.terms().in_tenant(asked.enter_tenant(Some(id))?),
+    };
+    if sent.expression.is_empty() {
+        return Err(Problem::invalid_argument("No expression provided."));
+    }
+    let expression = values::Expression {
+        expression: sent.expression,
+        variables: sent.variables.text(),
+        scope_key: sent.scope_key.map_or(0, |key| key.0),
+        ..values::Expression::default()
+    };
+    let evaluated = match asked.gateway.brokers.feature_level() {
+        // Brokers of earlier releases do not evaluate expressions for clients.
+        skep_protocol::FeatureLevel::V1 if expression.scope_key == 0 => {
+            // An evaluation may take a moment, in which this thread would serve nobody else.
+            let here = tokio::task::spawn_blocking(move || evaluate_here(expression)).await;
+            let failed =
+                |error| Problem::invalid_argument(format!("The evaluation ended badly: {error}"));
+            here.map_err(failed)??
+        }
+        _ => commands::expressions::evaluate(&asked.gateway, expression, terms).await?,
+    };
+    let warnings = evaluated.warnings.into_iter();
+    let secrets = evaluated.referenced_secrets.into_iter();
+    Ok(Json(EvaluatedExpression {
+        expression: evaluated.expression,
+        result: Document::of(evaluated.result),
+        warnings: warnings
+            .map(|message| ExpressionWarning { message })
+            .collect(),
+        referenced_secrets: secrets
+            .map(|secret_name| ReferencedSecret {
+                store_id: "default",
+                secret_name,
+            })
+            .collect(),
+    }))
+}
+
+/// Evaluates an expression without any state.
+fn evaluate_here(asked: values::Expression) -> Result<values::Expression, Problem> {
+    let invalid = |error: &dyn std::fmt::Display| Problem::invalid_argument(error.to_string());
+    let Some(source) = asked.expression.strip_prefix('=') else {
+        return Ok(values::Expression {
+            result: Value::string(asked.expression.as_str()).to_json(),
+            ..asked
+        });
+    };
+    let expression = Expression::parse(source).map_err(|error| invalid(&error))?;
+    let variables = skep_gateway::documents::or_empty_object(asked.variables.clone());
+    let variables = Value::from_json(&variables).map_err(|error| invalid(&error))?;
+    let scope = |name: &str| variables.as_context()?.get(name).cloned();
+    let environment = Environment::at_epoch_millis(now(), rand::random());
+    let evaluated = expression.evaluate(&scope, &environment);
+    let evaluated = evaluated.map_err(|error| invalid(&error))?;
+    let warnings = evaluated.warnings.iter().map(ToString::to_string);
+    Ok(values::Expression {
+        result: evaluated.value.to_json(),
+        warnings: warnings.collect(),
+        ..asked
+    })
+}

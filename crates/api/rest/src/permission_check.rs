@@ -1,0 +1,39 @@
+//! Lets the management API admit the callers of this gateway.
+
+use std::sync::Arc;
+
+use http::HeaderMap;
+use skep_gateway::access::{Admission, Rule};
+use skep_gateway::config::GatewayConfig;
+use skep_gateway::incoming::Client;
+use skep_gateway::rest::problem::Problem;
+use skep_protocol::access::{IdSet, Permission, ResourceType};
+
+/// Checks requests that another server has received.
+pub struct PermissionCheck(Arc<Admission>);
+
+impl PermissionCheck {
+    /// `None` if the gateway does not authenticate its callers.
+    pub fn of(config: &GatewayConfig) -> Option<PermissionCheck> {
+        Admission::of(config, config.directory.as_ref()?).map(PermissionCheck)
+    }
+
+    /// Requires credentials with a permission on `*`. An error is a status with its reason.
+    pub async fn require(
+        &self,
+        headers: &HeaderMap,
+        client: Client,
+        on: ResourceType,
+        permission: Permission,
+    ) -> Result<(), (u16, String)> {
+        let caller = self
+            .0
+            .admit(headers, &client.0, Rule::All(on, permission))
+            .await;
+        let checked = caller.and_then(|caller| caller.require(on, permission, IdSet::WILDCARD));
+        checked.map_err(|failure| {
+            let (status, _, detail) = Problem::from(failure).parts();
+            (status, detail)
+        })
+    }
+}
