@@ -21,10 +21,8 @@ use skep_cluster::fence::FenceFile;
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::membership::Departure;
 use skep_cluster::partition::Partitions;
-use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
-use skep_cluster::scaling::{Host, Supervisor};
-use skep_cluster::{batch_operations, disk, global_listeners, layout, monitor};
+use skep_cluster::{batch_operations, layout};
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_consumers::index::Indexes;
@@ -56,11 +54,15 @@ use crate::management::recovery::archive_the_rest;
 use crate::management::service::AdminService;
 use crate::management::site::PrimarySite;
 use crate::metrics::Metrics;
+use crate::protection::ProtectionMonitor;
 use crate::replicas::Shared;
 use crate::scaling;
+use crate::scaling::host::Host;
+use crate::scaling::supervisor::Supervisor;
 use crate::servers::{exposure, serve_clients, serve_management};
 use crate::storage::Storage;
 use crate::{BrokerError, Environment, cluster, membership, time_zone};
+use crate::{disk, global_listeners, monitor};
 
 /// How often unused chunks are collected.
 const COLLECT_INTERVAL: Duration = Duration::from_secs(60 * 60);

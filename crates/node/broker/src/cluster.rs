@@ -6,16 +6,15 @@ use std::sync::Arc;
 
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::partition::{Partition, Partitions};
-use skep_cluster::peers::{NodeHandler, tell_status};
-use skep_cluster::protection::ProtectionMonitor;
+use skep_cluster::peers::{Management, NodeHandler, tell_status};
 use skep_cluster::router::Router;
-use skep_cluster::scaling::PortRequests;
 use skep_cluster::topology::{ClusterView, shape_of};
 use skep_config::{BrokerConfig, InternalConfig};
 use skep_consumers::exporters::Exporters;
-use skep_management::Api;
+use skep_management::{Answered, Api, Asked};
 use skep_partition::admission::NodeResources;
 use skep_partition::{FlowControl, Receiver, inbox};
+use skep_protocol::node_message::NodeAnswer;
 use skep_protocol::{NodeId, PartitionId};
 use skep_system::clock::process_nonce;
 use skep_system::shutdown::{requested, unless};
@@ -27,7 +26,9 @@ use tracing::{info, warn};
 
 use crate::BrokerError;
 use crate::certificates::Certificates;
+use crate::protection::ProtectionMonitor;
 use crate::replicas::Shared;
+use crate::scaling::port::PortRequests;
 use crate::servers::{listen, node_security, report};
 
 /// The name by which the nodes of a cluster recognise each other.
@@ -142,7 +143,7 @@ pub fn join(
         view: Arc::clone(&router.view),
         local: Arc::clone(&router.local),
         exporters: exporters.cloned(),
-        management: Arc::downgrade(management),
+        management: forwarded_to(management),
         own: identity.clone(),
         checks: Arc::clone(&monitor.peers),
     };
@@ -164,6 +165,23 @@ pub fn join(
     let (nodes, view) = (Arc::clone(&router.nodes), Arc::clone(&router.view));
     let consumers = (exporters.cloned(), Arc::clone(&router.local));
     Ok(tokio::spawn(tell_status(nodes, view, consumers, stopped)))
+}
+
+fn forwarded_to(api: &Arc<Api>) -> Management {
+    // The API owns the connections to the other nodes.
+    let api = Arc::downgrade(api);
+    Box::new(move |request| {
+        let api = api.upgrade()?;
+        let asked = Asked {
+            method: request.method,
+            target: request.target,
+            body: request.body,
+        };
+        Some(Box::pin(async move {
+            let Answered { status, body } = api.answer(asked).await;
+            NodeAnswer::Managed(status, body)
+        }))
+    })
 }
 
 /// What a primary needs to join its cluster, at its start or when it grows.

@@ -27,7 +27,7 @@ pub enum BrokerError {
     Backups(#[from] skep_backup_service::SetupError),
     /// A standby cannot run.
     #[error(transparent)]
-    Standby(#[from] skep_cluster::standby::StandbyError),
+    Standby(#[from] crate::standby::checks::StandbyError),
     /// An exporter cannot start.
     #[error(transparent)]
     Exporter(#[from] skep_consumers::StartError),

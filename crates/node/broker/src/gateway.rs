@@ -3,13 +3,12 @@
 
 pub mod admin;
 
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
 use skep_cluster::access_checks::AccessChecks;
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::partition::Partitions;
 use skep_cluster::peers::NodeHandler;
-use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
 use skep_cluster::topology::ClusterView;
 use skep_config::GatewayConfig;
@@ -28,6 +27,7 @@ use tracing::{error, info};
 use crate::certificates::Certificates;
 use crate::gateway::admin::{GatewayAdmin, health};
 use crate::metrics::gateway::GatewayMetrics;
+use crate::protection::ProtectionMonitor;
 use crate::servers::{exposure, node_security, serve_clients, serve_management};
 use crate::{BrokerError, Listening};
 
@@ -62,7 +62,7 @@ impl Gateway {
         });
         let watching = Arc::clone(&admin).watch_site();
         servers.push(tokio::spawn(unless(requested(stopped.clone()), watching)));
-        let observing = skep_cluster::monitor::run(Arc::clone(&router), None);
+        let observing = crate::monitor::run(Arc::clone(&router), None);
         servers.push(tokio::spawn(unless(requested(stopped.clone()), observing)));
         let link = crate::operations::link(&router, None, time_limit);
         let reporting = report_pollers(Arc::clone(&router), Arc::clone(&calls), time_limit);
@@ -179,7 +179,7 @@ fn join(
         view: Arc::clone(&router.view),
         local: Arc::clone(&router.local),
         exporters: None,
-        management: Weak::new(),
+        management: Box::new(|_| None),
         own: identity.clone(),
         checks,
     };

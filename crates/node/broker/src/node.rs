@@ -1,13 +1,13 @@
 //! The constructor of a node, which the program and the simulator share.
 
 use skep_backup::RestoreError;
-use skep_cluster::standby::check_primary;
 use skep_config::BrokerConfig;
 use skep_data_dir::starting_layout;
 use skep_recovery::standby::{Role, settle as settle_role};
 use tracing::info;
 
 use crate::in_place::startup::settle as settle_data;
+use crate::standby::checks::check_primary;
 use crate::{Broker, BrokerError, Environment, Listening, StandbyBroker};
 
 /// A data directory without a pending change, just before its node opens it.

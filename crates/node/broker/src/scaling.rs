@@ -1,13 +1,22 @@
 //! Connects `skep_cluster::scaling` to the parts of this broker.
 
+mod first_start;
+pub mod host;
+mod parts;
+pub mod port;
+pub mod supervisor;
+
 use std::sync::{Arc, Weak};
 
 use skep_admin::orders::Order;
-use skep_cluster::scaling::{Host, Parts, Scaling, Supervisor};
+use skep_cluster::scaling::Scaling;
 use skep_partition::Receiver;
 
 use crate::management::ManagedNode;
 use crate::replicas::{self, Shared};
+use crate::scaling::host::Host;
+use crate::scaling::parts::Parts;
+use crate::scaling::supervisor::Supervisor;
 
 /// Takes over the partitions that the router was made with.
 pub fn supervisor(shared: &Shared, receivers: Vec<Receiver>) -> Arc<Supervisor> {
@@ -46,7 +55,19 @@ pub fn supervisor(shared: &Shared, receivers: Vec<Receiver>) -> Arc<Supervisor> 
 
 /// The node owns the result, hence the weak reference.
 pub fn open(host: Host, node: Weak<ManagedNode>) -> Arc<Scaling> {
-    Scaling::new(host, Box::new(move || Box::pin(obstacle(node.clone()))))
+    let Parts {
+        config,
+        router,
+        membership,
+        ..
+    } = host.parts.clone();
+    Scaling::new(
+        config,
+        router,
+        membership,
+        Box::new(host),
+        Box::new(move || Box::pin(obstacle(node.clone()))),
+    )
 }
 
 async fn obstacle(node: Weak<ManagedNode>) -> Option<String> {

@@ -9,7 +9,6 @@ use std::num::NonZeroU32;
 use std::sync::Arc;
 
 use skep_auth::{AllowedHosts, AuthError, Authenticator};
-use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
 use skep_config::{
     Access, GatewayListenConfig, HttpConfig, ManagementConfig, SecretStoreConfig, ServerPort,
@@ -31,6 +30,7 @@ use self::authenticator::authenticator;
 use crate::BrokerError;
 use crate::certificates::Certificates;
 use crate::operations::Operators;
+use crate::protection::ProtectionMonitor;
 
 /// Protocol and maximum number of connections of the gateway; each connection takes about ten KiB
 /// and a file descriptor.

@@ -1,4 +1,16 @@
-//! Starts and stops a standby broker.
+//! A standby broker: runs the follower, and serves its state to the gateways and to operators.
+//!
+//! **Invariants**
+//! - Only promotion and switchover get a writable backup store.
+//! - No client reads anything while this broker is known to check less than the primary.
+//!
+//! **Absent on purpose**: Raft, the log, exporters and the backup scheduler.
+
+mod admin;
+pub mod checks;
+mod metrics;
+mod node;
+mod startup;
 
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
@@ -7,9 +19,7 @@ use futures::future::BoxFuture;
 use skep_admin::conditions::{Condition, Kind};
 use skep_admin::standby_steps::{Report, Step};
 use skep_admin::{Admin, Reply, Request, RequestError, Response, StandbyStep};
-use skep_cluster::protection::ProtectionMonitor;
 use skep_cluster::router::Router;
-use skep_cluster::standby::{Standby, StandbyError};
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_management::{Api, Health, Node};
@@ -19,11 +29,14 @@ use skep_transport::STANDBY_INCARNATION;
 use tokio::sync::watch;
 use tracing::{error, info};
 
+use self::checks::StandbyError;
+use self::node::Standby;
 use crate::broker::{Apis, keeper_settings, open_indexes, request_timeout, serve, stop_servers};
 use crate::certificates::Certificates;
 use crate::management::instances::Restorations;
 use crate::metrics::gateway::GatewayMetrics;
 use crate::operations::admin_of;
+use crate::protection::ProtectionMonitor;
 use crate::servers::exposure;
 use crate::{BrokerError, Environment, Listening, cluster};
 

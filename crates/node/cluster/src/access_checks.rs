@@ -88,7 +88,7 @@ impl AccessChecks {
     }
 
     /// The checks that any connected broker makes.
-    pub(crate) fn of_brokers(&self) -> u8 {
+    pub fn of_brokers(&self) -> u8 {
         self.peers()
             .range(..GATEWAY_MIN)
             .fold(0, |all, (_, checks)| all | checks)
@@ -96,7 +96,7 @@ impl AccessChecks {
     }
 
     /// Whether a connected gateway declares checks, but makes only those of feature level 3.
-    pub(crate) fn has_outdated_gateway(&self) -> bool {
+    pub fn has_outdated_gateway(&self) -> bool {
         self.peers().range(GATEWAY_MIN..).any(|(_, checks)| {
             checks & (check::AUTHORIZATIONS | check::TENANTS) != 0 && checks & FOLLOWS_RECORD == 0
         })

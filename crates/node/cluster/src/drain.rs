@@ -11,6 +11,6 @@
 //! - Every request is idempotent, and every pause expires.
 
 pub mod coordinator;
-pub(crate) mod gate;
+pub mod gate;
 pub(crate) mod participant;
-pub(crate) mod wire;
+pub mod wire;

@@ -84,7 +84,7 @@ fn publish(router: &Router, own: Announcement) {
 }
 
 /// Routes to the partitions that a standby has added while it followed the archive.
-pub(crate) fn publish_growth(config: &BrokerConfig, router: &Router) {
+pub fn publish_growth(config: &BrokerConfig, router: &Router) {
     let (layout, local) = (config.cluster.layout(), &router.local);
     let is_grown = |own: &Announcement| own.layout.version < layout.version;
     if local.standby.get().is_none() || !router.nodes.layouts.0.borrow().own.iter().any(is_grown) {
@@ -138,7 +138,7 @@ fn latest(router: &Router) -> Option<Announcement> {
 }
 
 /// Waits for another layout than the one in effect, and makes it durable.
-pub(crate) async fn next(config: &Arc<BrokerConfig>, router: &Router) -> Layout {
+pub async fn next(config: &Arc<BrokerConfig>, router: &Router) -> Layout {
     let (register, mut is_stored) = (router.nodes.record(), false);
     let mut contacts = router.nodes.layouts.0.subscribe();
     loop {
@@ -193,7 +193,7 @@ async fn store(config: &Arc<BrokerConfig>, router: &Router, layout: &Layout) -> 
 }
 
 /// Exchanges layouts on each new connection, and tells changes. Never ends.
-pub(crate) async fn announce(router: &Router) {
+pub async fn announce(router: &Router) {
     let state = &router.nodes.layouts.0;
     let (mut changes, mut exchanges) = (state.subscribe(), FuturesUnordered::new());
     let mut busy = std::collections::BTreeSet::new();

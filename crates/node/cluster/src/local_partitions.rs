@@ -61,7 +61,7 @@ pub struct LocalPartitions {
     /// Whether another site may have taken over.
     pub fence: SiteFence,
     /// Set on a standby broker, whose replicas do not run.
-    pub(crate) standby: OnceLock<Arc<Reads>>,
+    pub standby: OnceLock<Arc<Reads>>,
     /// What the partitions share.
     pub node: Arc<NodeResources>,
     /// What the clients share.
@@ -73,7 +73,7 @@ pub struct LocalPartitions {
     pub(crate) remote_commands: RemoteWaits,
     pub(crate) rights: RightsCache,
     pub(crate) waits_sent: Semaphore,
-    pub(crate) gate: Gate,
+    pub gate: Gate,
     limits: FlowControl,
     leaves: AtomicBool,
 }

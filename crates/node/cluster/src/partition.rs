@@ -91,7 +91,7 @@ impl Partition {
         }
     }
 
-    pub(crate) fn store(&self) -> Option<Arc<PartitionStore>> {
+    pub fn store(&self) -> Option<Arc<PartitionStore>> {
         self.store.get()?.upgrade()
     }
 
@@ -224,10 +224,7 @@ impl Partitions {
     }
 
     /// Runs a task for each replica, present or future, until that is removed. Never ends.
-    pub(crate) async fn for_each<F: Future<Output = ()>>(
-        &self,
-        task: impl Fn(Arc<Partition>) -> F,
-    ) {
+    pub async fn for_each<F: Future<Output = ()>>(&self, task: impl Fn(Arc<Partition>) -> F) {
         let (mut all, mut tasks) = (self.all.subscribe(), FuturesUnordered::new());
         let mut known: Arc<[Arc<Partition>]> = Arc::default();
         loop {

@@ -17,7 +17,6 @@ use skep_admin::layout::BROKERS_MAX;
 use skep_consumers::exporters::Exporters;
 use skep_data_dir::ownership::Ownership;
 use skep_dispatch::JobsAvailable;
-use skep_management::{Answered, Api, Asked};
 use skep_partition::Event;
 use skep_protocol::node_message::{
     self, ManagementRequest, NodeAnswer, NodeMessage, NodeRequest, NodeStatus,
@@ -289,6 +288,10 @@ impl Leader for RemoteLeader {
     }
 }
 
+/// Answers a forwarded management request; `None` unless the node is a running broker.
+pub type Management =
+    Box<dyn Fn(ManagementRequest) -> Option<BoxFuture<'static, NodeAnswer>> + Send + Sync>;
+
 /// Handles the messages of other nodes.
 pub struct NodeHandler {
     /// The connections to them. They own this handler, hence the weak reference.
@@ -299,9 +302,8 @@ pub struct NodeHandler {
     pub local: Arc<LocalPartitions>,
     /// This node's exporters, if it is a broker.
     pub exporters: Option<Arc<Exporters>>,
-    /// This node's management API, if it is a broker. It owns the connections to the other nodes,
-    /// hence the weak reference.
-    pub management: Weak<Api>,
+    /// This node's management API.
+    pub management: Management,
     /// The identity that other nodes receive.
     pub own: Identity,
     /// The access checks of this node and of the others.
@@ -453,20 +455,11 @@ impl NodeHandler {
 
     /// Answers a management request that a gateway has forwarded.
     fn manage(&self, request: ManagementRequest) -> BoxFuture<'static, Result<Bytes, String>> {
-        let Some(api) = self.management.upgrade() else {
+        let Some(answer) = (self.management)(request) else {
             return async move { Err("the node is not a broker, or is stopping".to_owned()) }
                 .boxed();
         };
-        let asked = Asked {
-            method: request.method,
-            target: request.target,
-            body: request.body,
-        };
-        async move {
-            let Answered { status, body } = api.answer(asked).await;
-            Ok(NodeAnswer::Managed(status, body).encode().into())
-        }
-        .boxed()
+        answer.map(|answer| Ok(answer.encode().into())).boxed()
     }
 
     fn answer_raft(

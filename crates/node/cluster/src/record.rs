@@ -6,7 +6,7 @@
 pub(crate) mod handshake;
 mod host;
 pub(crate) mod level3;
-pub(crate) mod wire;
+pub mod wire;
 
 use std::io;
 use std::sync::Arc;

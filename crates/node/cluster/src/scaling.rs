@@ -3,14 +3,10 @@
 //! This file answers operators. `skep_record::changes` has the plans and their steps.
 
 mod execute;
-mod first_start;
 mod force;
 mod host;
 mod notices;
-mod parts;
-mod port;
 mod replicas;
-mod supervisor;
 mod survey;
 
 use std::collections::BTreeMap;
@@ -29,11 +25,7 @@ use skep_transport::GATEWAY_MIN;
 use tokio::time::timeout;
 use tracing::{info, warn};
 
-use self::host::Usage;
-pub use self::host::{Host, Obstacle};
-pub use self::parts::Parts;
-pub use self::port::PortRequests;
-pub use self::supervisor::{Start, Supervisor};
+pub use self::host::{Host, Obstacle, Usage};
 use crate::membership::Membership;
 use crate::peers::Surveyed;
 use crate::router::Router;
@@ -50,7 +42,7 @@ pub struct Scaling {
     router: Arc<Router>,
     register: Arc<Register>,
     membership: Arc<Membership>,
-    host: Host,
+    host: Box<dyn Host>,
     obstacle: Obstacle,
     /// What the step that this broker executes waits for.
     waiting: Mutex<Option<(StepId, String)>>,
@@ -58,19 +50,19 @@ pub struct Scaling {
 
 impl Scaling {
     /// For a broker that has not joined its cluster yet.
-    pub fn new(host: Host, obstacle: Obstacle) -> Arc<Scaling> {
-        let Parts {
-            config,
-            router,
-            membership,
-            ..
-        } = &host.parts.clone();
+    pub fn new(
+        config: Arc<BrokerConfig>,
+        router: Arc<Router>,
+        membership: Arc<Membership>,
+        host: Box<dyn Host>,
+        obstacle: Obstacle,
+    ) -> Arc<Scaling> {
         let register = router.nodes.record().expect("a primary has a register");
         let scaling = Arc::new(Scaling {
-            config: Arc::clone(config),
-            router: Arc::clone(router),
+            config,
+            router: Arc::clone(&router),
             register: Arc::clone(register),
-            membership: Arc::clone(membership),
+            membership,
             host,
             obstacle,
             waiting: Mutex::default(),
@@ -125,7 +117,7 @@ impl Scaling {
         }
         let (mut plan, mut is_lossy) = self.plan(&request).await?;
         let is_opening =
-            !plan.expected.brokers.is_subset(&plan.current.brokers) && !self.host.port.is_open();
+            !plan.expected.brokers.is_subset(&plan.current.brokers) && !self.host.has_port();
         if is_opening && request.dry_run {
             plan.warnings.push(self.port_warning()?);
         }

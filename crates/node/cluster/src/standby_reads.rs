@@ -20,7 +20,7 @@ use crate::topology::ClusterView;
 const EVALUATIONS_MAX: usize = 4;
 
 /// The readable partitions of a standby broker.
-pub(crate) struct Reads {
+pub struct Reads {
     config: Arc<BrokerConfig>,
     data: Arc<StandbyData>,
     follower: Follower,
@@ -28,7 +28,7 @@ pub(crate) struct Reads {
 }
 
 /// Why a broker must not serve the data of a primary with these checks, if it must not.
-pub(crate) fn exposure(primary: u8, config: &BrokerConfig) -> Option<String> {
+pub fn exposure(primary: u8, config: &BrokerConfig) -> Option<String> {
     let settings = missing_protection(primary, config)?;
     Some(format!(
         "This standby checks less than its primary, and would expose protected data. Set {settings}, as on the primary"
@@ -41,11 +41,7 @@ pub(crate) fn recorded_protection(follower: &Follower) -> Option<u8> {
 }
 
 impl Reads {
-    pub(crate) fn new(
-        config: Arc<BrokerConfig>,
-        data: Arc<StandbyData>,
-        follower: Follower,
-    ) -> Reads {
+    pub fn new(config: Arc<BrokerConfig>, data: Arc<StandbyData>, follower: Follower) -> Reads {
         Reads {
             config,
             data,
@@ -55,18 +51,18 @@ impl Reads {
     }
 
     /// Why nothing may be read here, if that is so.
-    pub(crate) fn exposure(&self) -> Option<String> {
+    pub fn exposure(&self) -> Option<String> {
         exposure(self.protection(), &self.config)
     }
 
     /// The checks of the primary.
-    pub(crate) fn protection(&self) -> u8 {
+    pub fn protection(&self) -> u8 {
         recorded_protection(&self.follower).unwrap_or_else(|| self.data.protection())
     }
 
     /// Tells the gateways what they need to route reads, and remembers the primary's checks for a
     /// start without the store.
-    pub(crate) fn publish(&self, view: &ClusterView) {
+    pub fn publish(&self, view: &ClusterView) {
         let partitions = self.data.partitions().into_iter();
         if let Some(level) = partitions
             .filter_map(|id| self.data.feature_level(id))

@@ -336,7 +336,7 @@ impl ClusterView {
         Some(self.recently_refused().get(&node)?.0.clone())
     }
 
-    pub(crate) fn set_degraded(&self, brokers: BTreeSet<NodeId>) {
+    pub fn set_degraded(&self, brokers: BTreeSet<NodeId>) {
         if self.known().degraded != brokers {
             self.change(|known| known.degraded = brokers);
         }

@@ -55,7 +55,7 @@ impl Vitals {
 
 /// The last answer of a broker.
 #[derive(Clone, Debug)]
-pub(crate) struct Heard {
+pub struct Heard {
     pub vitals: Vitals,
     pub at: Instant,
     /// The latest round trips, the last one first.
@@ -71,7 +71,7 @@ impl Heard {
 
 /// The waiting work of a partition that this node leads.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Waiting {
+pub struct Waiting {
     pub backlog: Backlog,
     /// For each job type, when its oldest job was created, and when it became the oldest.
     pub jobs_since: BTreeMap<String, (Instant, Instant)>,
@@ -85,7 +85,7 @@ pub(crate) struct Waiting {
 
 /// The latest observations.
 #[derive(Debug, Default)]
-pub(crate) struct Observed {
+pub struct Observed {
     pub own: Vitals,
     pub peers: BTreeMap<NodeId, Heard>,
     /// What each connected node has measured towards this one.
@@ -117,7 +117,7 @@ impl Observed {
 pub struct Observations(Mutex<Observed>);
 
 impl Observations {
-    pub(crate) fn lock(&self) -> MutexGuard<'_, Observed> {
+    pub fn lock(&self) -> MutexGuard<'_, Observed> {
         // Every change leaves the value consistent.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -128,7 +128,7 @@ impl Observations {
     }
 
     /// The conditions of this node and of all brokers, the worst first.
-    pub(crate) fn of_cluster(&self, own: NodeId) -> Vec<(NodeId, Condition)> {
+    pub fn of_cluster(&self, own: NodeId) -> Vec<(NodeId, Condition)> {
         let observed = self.lock();
         let nodes = observed
             .fresh()

@@ -260,7 +260,22 @@ mod tests {
                 "skep_cluster.peers",
                 "skep_cluster.catch_up",
             ),
-            ("skep_broker.data_dir", "skep_cluster.disk", "skep_broker"),
+            ("skep_broker.data_dir", "skep_broker.disk", "skep_broker"),
+            (
+                "skep_cluster",
+                "skep_broker.monitor.pressure",
+                "skep_broker.servers",
+            ),
+            (
+                "skep_cluster.scaling.supervisor",
+                "skep_broker.scaling.supervisor",
+                "skep_broker.scaling",
+            ),
+            (
+                "io.camunda.zeebe.gateway",
+                "skep_rest.identity",
+                "skep_broker",
+            ),
         ] {
             let levels = levels();
             levels.set(name, Some(Level::Debug)).unwrap();

@@ -20,7 +20,7 @@ const ROUND_TRIPS_KEPT: usize = 3;
 const ALONE_MAX: Duration = Duration::from_secs(3);
 
 /// Never ends. Only a broker's clock matters.
-pub(super) async fn run(router: &Router, is_broker: bool) {
+pub async fn run(router: &Router, is_broker: bool) {
     let (started, mut confirmed) = (Instant::now(), None);
     let clock = &router.local.node.clock;
     loop {

@@ -55,7 +55,7 @@ impl Record {
 }
 
 /// Never ends.
-pub(super) async fn watch(router: &Router, config: &BrokerConfig) {
+pub async fn watch(router: &Router, config: &BrokerConfig) {
     let mut records = BTreeMap::new();
     let mut due: BTreeMap<PartitionId, (Reason, Instant)> = BTreeMap::new();
     loop {

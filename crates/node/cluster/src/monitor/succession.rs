@@ -9,7 +9,7 @@ use skep_protocol::quorum;
 use crate::vitals::Vitals;
 
 /// Below this latency in milliseconds, no broker counts as slow.
-pub(super) const SLOW_MS: u64 = 100;
+pub const SLOW_MS: u64 = 100;
 /// How many times the latency of its peers a slow broker has.
 const SLOW_FACTOR: u64 = 3;
 

@@ -14,7 +14,6 @@ use tokio::time::timeout;
 use tracing::info;
 
 use super::Scaling;
-use crate::growth;
 
 /// Interval of the attempts at a step that waits.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -235,7 +234,7 @@ impl Scaling {
     }
 
     async fn scale_up(&self, count: u32, awaits_all: bool) -> Outcome {
-        match growth::advance(&self.router, count).await {
+        match self.host.grow(count).await {
             Ok(false) if awaits_all => Outcome::Waiting(
                 "Partition 1 copies definitions and identity to the new partitions".to_owned(),
             ),

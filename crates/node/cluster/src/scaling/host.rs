@@ -1,20 +1,10 @@
-//! The parts of this broker that a change uses.
+//! What a change needs of the broker that executes it.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::time::Duration;
 
 use futures::future::BoxFuture;
-use skep_admin::{Reply, RequestError};
-use skep_data_dir::bytes_below;
-use skep_gateway::finish_document_import;
+use skep_admin::Reply;
 use skep_protocol::PartitionId;
-use skep_system::disk::space;
-use tokio::task::spawn_blocking;
-
-use super::parts::Parts;
-use super::port::{PortRequests, PortSwitch};
-use super::supervisor::Supervisor;
 
 /// Tells why the cluster must not change now: it is fenced, or being restored.
 pub type Obstacle = Box<dyn Fn() -> BoxFuture<'static, Option<String>> + Send + Sync>;
@@ -22,122 +12,41 @@ pub type Obstacle = Box<dyn Fn() -> BoxFuture<'static, Option<String>> + Send + 
 /// The disk space of a broker.
 #[derive(Debug, Clone, Default, serde::Serialize, serde::Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(super) struct Usage {
+pub struct Usage {
     /// What is free beyond the reserve.
     pub free_bytes: Option<u64>,
     /// The size of each replica's state and index.
     pub partition_bytes: BTreeMap<u32, u64>,
 }
 
-/// The broker, as a change needs it.
-pub struct Host {
-    pub(super) parts: Parts,
-    supervisor: Arc<Supervisor>,
-    pub(super) port: PortSwitch,
-    request_timeout: Duration,
-}
-
-impl Host {
-    /// For a broker whose internal port is bound, or not.
-    pub fn new(
-        supervisor: &Arc<Supervisor>,
-        has_port: bool,
-        request_timeout: Duration,
-    ) -> (Host, PortRequests) {
-        let (port, requests) = PortSwitch::new(has_port);
-        let host = Host {
-            parts: supervisor.parts.clone(),
-            supervisor: Arc::clone(supervisor),
-            port,
-            request_timeout,
-        };
-        (host, requests)
-    }
-
+/// The broker, with its replicas, disk and internal port.
+pub trait Host: Send + Sync {
     /// Opens the internal port, and moves into the partitions what only this broker has. Can be
     /// repeated.
-    pub(super) async fn prepare_for_peers(&self) -> Reply<()> {
-        let (config, router) = (&self.parts.config, &self.parts.router);
-        let documents = config.gateway.as_ref().and_then(|it| it.documents.as_ref());
-        if let Some(directory) = documents.filter(|it| it.starts_with(&config.data.directory)) {
-            let importing = finish_document_import(directory, router.clone(), self.request_timeout);
-            importing.await.map_err(RequestError::Conflict)?;
-        }
-        self.port.open().await.map_err(RequestError::Conflict)
-    }
+    fn prepare_for_peers(&self) -> BoxFuture<'_, Reply<()>>;
 
-    pub(super) async fn usage(&self) -> Usage {
-        let Parts {
-            config,
-            data,
-            router,
-            ..
-        } = self.parts.clone();
-        let measure = move || {
-            let local = &router.local;
-            let sizes = local.partitions.iter().map(|one| {
-                let state =
-                    bytes_below(&data.partition(one.id.0)) + bytes_below(&data.chunks(one.id.0));
-                let index = local.indexes.get().map_or(0, |all| all.bytes(one.id));
-                (one.id.0, state + index)
-            });
-            let free = space(data.path()).ok().map(|it| it.free);
-            Usage {
-                free_bytes: free.map(|it| it.saturating_sub(config.data.free_space_bytes)),
-                partition_bytes: sizes.collect(),
-            }
-        };
-        spawn_blocking(measure).await.unwrap_or_default()
-    }
+    /// Its disk space.
+    fn usage(&self) -> BoxFuture<'_, Usage>;
 
     /// Whether the broker runs a replica of a partition, or has data of it.
-    pub(super) fn has_replica(&self, partition: PartitionId) -> bool {
-        self.parts.router.local.partitions.get(partition).is_some()
-            || self.parts.data.listed_partitions().contains(&partition.0)
-    }
+    fn has_replica(&self, partition: PartitionId) -> bool;
 
     /// The same for any partition.
-    pub(super) fn has_replicas(&self) -> bool {
-        self.parts.router.local.partitions.iter().len() > 0
-            || !self.parts.data.listed_partitions().is_empty()
-    }
+    fn has_replicas(&self) -> bool;
 
     /// Why a learner that has the log must not be promoted yet.
-    pub(super) async fn join_obstacle(&self, partition: PartitionId) -> Option<String> {
-        self.blocking(move |parts| {
-            let local = &parts.router.local;
-            let index = local
-                .indexes
-                .get()
-                .and_then(|it| it.join_obstacle(partition));
-            let exporters = parts.exporters.join_obstacle(partition);
-            index
-                .or(exporters)
-                .or_else(|| local.journals.join_obstacle(partition))
-        })
-        .await
-    }
+    fn join_obstacle(&self, partition: PartitionId) -> BoxFuture<'_, Option<String>>;
 
     /// Why a replica must not leave yet.
-    pub(super) async fn leave_obstacle(&self, partition: PartitionId) -> Option<String> {
-        self.blocking(move |parts| parts.exporters.leave_obstacle(partition))
-            .await
-    }
+    fn leave_obstacle(&self, partition: PartitionId) -> BoxFuture<'_, Option<String>>;
 
     /// Restarts a replica, with these voters instead of those in its log.
-    pub(super) async fn force_voters(&self, partition: PartitionId, voters: Vec<u32>) {
-        // A task completes the restart even if the broker stops meanwhile.
-        let supervisor = Arc::clone(&self.supervisor);
-        let forcing = tokio::spawn(async move { supervisor.force_voters(partition, voters).await });
-        drop(forcing.await);
-    }
+    fn force_voters(&self, partition: PartitionId, voters: Vec<u32>) -> BoxFuture<'_, ()>;
 
-    async fn blocking(
-        &self,
-        ask: impl FnOnce(&Parts) -> Option<String> + Send + 'static,
-    ) -> Option<String> {
-        let parts = self.parts.clone();
-        let asked = spawn_blocking(move || ask(&parts)).await;
-        asked.unwrap_or_else(|error| Some(error.to_string()))
-    }
+    /// Whether the internal port is open.
+    fn has_port(&self) -> bool;
+
+    /// Begins the growth to `count` partitions, unless it has begun. Returns whether all partitions
+    /// have confirmed it. Can be repeated, also after an error (docs/internals/growth.md).
+    fn grow(&self, count: u32) -> BoxFuture<'_, Reply<bool>>;
 }

@@ -26,12 +26,21 @@ const MOVED: &[(&str, &str)] = &[
     ("skep_broker::cluster::router", "skep_cluster::router"),
     ("skep_broker::cluster::topology", "skep_cluster::topology"),
     ("skep_broker::data_dir", "skep_data_dir"),
-    ("skep_broker::data_dir::disk", "skep_cluster::disk"),
+    ("skep_broker::data_dir::disk", "skep_broker::disk"),
     ("skep_broker::journal", "skep_backup_service::archive"),
     ("skep_broker::keeper", "skep_backup_service::scheduler"),
     ("skep_broker::local", "skep_cluster::local_partitions"),
     ("skep_broker::nodes", "skep_cluster::peers"),
     ("skep_broker::transfer", "skep_cluster::catch_up"),
+    ("skep_cluster::disk", "skep_broker::disk"),
+    (
+        "skep_cluster::global_listeners",
+        "skep_broker::global_listeners",
+    ),
+    ("skep_cluster::monitor", "skep_broker::monitor"),
+    ("skep_cluster::protection", "skep_broker::protection"),
+    ("skep_cluster::scaling", "skep_broker::scaling"),
+    ("skep_cluster::standby", "skep_broker::standby"),
     ("skep_gateway::rest", "skep_rest"),
 ];
 

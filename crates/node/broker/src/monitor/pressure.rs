@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use skep_admin::conditions::Kind;
+use skep_cluster::local_partitions::LocalPartitions;
 use skep_config::BrokerConfig;
 use skep_consumers::index;
 use skep_partition::Event;
@@ -15,7 +16,6 @@ use skep_store::StoreStats;
 
 use super::BrokerParts;
 use super::conditions::Findings;
-use crate::local_partitions::LocalPartitions;
 
 /// An index is late at this delay, or this percentage of its retention.
 const INDEX_DELAY_MAX: Duration = Duration::from_secs(5);

@@ -1,15 +1,15 @@
-//! Asks the other brokers before a replica without any data starts ([`crate::roll_call`]).
+//! Asks the other brokers before a replica without any data starts ([`skep_cluster::roll_call`]).
 
 use std::time::Duration;
 
 use futures::future::join_all;
+use skep_cluster::roll_call::{Heard, Missing, Verdict};
 use skep_data_dir::ownership::Ownership;
 use skep_log::GroupId;
 use skep_protocol::PartitionId;
 use tokio::time::Instant;
 
 use super::parts::Parts;
-use crate::roll_call::{Heard, Missing, Verdict};
 
 /// After this time the answers of most brokers are enough; until then all are awaited.
 const ALL_TIMEOUT: Duration = Duration::from_secs(5);

@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
+use skep_cluster::catch_up::Transfers;
+use skep_cluster::membership::Membership;
+use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_data_dir::DataDir;
 use skep_log::LogStore;
-
-use crate::catch_up::Transfers;
-use crate::membership::Membership;
-use crate::router::Router;
 
 /// The parts of a broker that have something of each replica.
 #[derive(Clone)]

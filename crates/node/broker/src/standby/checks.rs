@@ -11,13 +11,12 @@ use skep_backup::{RestoreError, RetryPolicy, StoreOwner};
 use skep_backup_service::SetupError;
 use skep_backup_service::store::{line, open_blob_store};
 use skep_blob::{BlobErrorKind, BlobStore, refuse_if_sealed};
+use skep_cluster::standby_reads::exposure;
 use skep_config::BrokerConfig;
 use skep_data_dir::{DataDirState, inspect_data_dir};
 use skep_recovery::in_place::places;
 use tokio::time::timeout;
 use tracing::warn;
-
-use crate::standby_reads::exposure;
 
 /// How long a check at the start waits for the store.
 const STORE_TIMEOUT: Duration = Duration::from_secs(3);

@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write as _};
 
+use skep_cluster::local_partitions::LocalPartitions;
+use skep_cluster::vitals::Waiting;
 use skep_system::process;
-
-use crate::local_partitions::LocalPartitions;
-use crate::vitals::Waiting;
 
 /// The text of each family, by name.
 #[derive(Default)]

@@ -6,6 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use skep_cluster::partition::Partition;
+use skep_cluster::router::Router;
 use skep_config::GlobalListenerConfig;
 use skep_engine::tables::global_listeners::are_configured;
 use skep_gateway::configure_global_listeners;
@@ -15,9 +17,6 @@ use skep_system::shutdown::{requested, unless};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::{info, warn};
-
-use crate::partition::Partition;
-use crate::router::Router;
 
 /// How long the partition may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);

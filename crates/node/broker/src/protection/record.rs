@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use futures::future::join_all;
+use skep_cluster::router::Router;
 use skep_dispatch::Brokers;
 use skep_engine::tables::{growth, identity};
 use skep_partition::Event;
@@ -11,8 +12,6 @@ use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{Identity, IdentityKind, Protection};
 use skep_protocol::{Command, Feature, IdentityIntent, Key, PartitionId};
 use tokio::time::timeout;
-
-use crate::router::Router;
 
 /// How long a partition may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);

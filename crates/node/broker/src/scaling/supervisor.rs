@@ -12,6 +12,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use skep_cluster::partition::Partition;
+use skep_cluster::roll_call::Verdict;
 use skep_data_dir::ownership::Ownership;
 use skep_log::GroupId;
 use skep_partition::thread::ReplicaThread;
@@ -25,8 +27,6 @@ use tracing::{error, info, warn};
 
 use super::first_start::{self, RollCall};
 use super::parts::Parts;
-use crate::partition::Partition;
-use crate::roll_call::Verdict;
 
 /// Interval of the rounds while a replica waits to start or to be deleted.
 const ROUND_INTERVAL: Duration = Duration::from_millis(200);

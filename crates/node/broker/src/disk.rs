@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant, SystemTime};
 
-use crate::local_partitions::LocalPartitions;
-use crate::partition::Partitions;
+use skep_cluster::local_partitions::LocalPartitions;
+use skep_cluster::partition::Partitions;
 use skep_data_dir::{BROKER_LOCK, is_at};
 use skep_partition::admission::DiskSpace;
 use skep_system::disk::space;

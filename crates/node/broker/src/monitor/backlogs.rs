@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
+use skep_cluster::local_partitions::LocalPartitions;
+use skep_cluster::partition::Partition;
 use skep_engine::backlog::Backlog;
 use tokio::time::{sleep, timeout};
-
-use crate::local_partitions::LocalPartitions;
-use crate::partition::Partition;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Scans take at most one in so many parts of a partition's time.

@@ -6,6 +6,10 @@ use std::time::Duration;
 use skep_backup::RestoreError;
 use skep_backup::history::Timeline;
 use skep_blob::BlobRef;
+use skep_cluster::layout;
+use skep_cluster::membership::{Host, Membership};
+use skep_cluster::router::Router;
+use skep_cluster::standby_reads::Reads;
 use skep_config::BrokerConfig;
 use skep_management::Health;
 use skep_recovery::identity::Keeper;
@@ -16,10 +20,6 @@ use tokio::time::timeout;
 use tracing::{error, info};
 
 use super::checks::check_owner;
-use crate::layout;
-use crate::membership::{Host, Membership};
-use crate::router::Router;
-use crate::standby_reads::Reads;
 
 /// How often the peers' roles and the primary's access checks are examined without other news.
 const LOOK_INTERVAL: Duration = Duration::from_millis(200);

@@ -16,6 +16,8 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use skep_admin::conditions::{Condition, Kind};
+use skep_cluster::access_checks::AccessChecks;
+use skep_cluster::router::Router;
 use skep_config::{ChecksConfig, ManagementMode};
 use skep_gateway::ProtectionGate;
 use skep_management::{Health, Node, Policy};
@@ -25,9 +27,6 @@ use skep_transport::GATEWAY_MIN;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tracing::{error, warn};
-
-use crate::access_checks::AccessChecks;
-use crate::router::Router;
 
 /// How long a starting node waits for a leader before it relies on what it knows itself.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(3);

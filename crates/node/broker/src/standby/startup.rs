@@ -5,6 +5,9 @@ use std::sync::Arc;
 use skep_backup_service::scheduler::settings::KeeperSettings;
 use skep_backup_service::store::{line, open_for_standby, place};
 use skep_blob::ReadOnlyStore;
+use skep_cluster::membership::Membership;
+use skep_cluster::router::Router;
+use skep_cluster::standby_reads::Reads;
 use skep_config::{BrokerConfig, Layout};
 use skep_data_dir::{DataDirState, inspect_data_dir};
 use skep_partition::Bookkeeping;
@@ -16,9 +19,6 @@ use skep_system::clock::{SystemClock, now_ms};
 
 use super::checks::{StandbyError, check_store, first_look};
 use super::node::{Standby, StandbyHost};
-use crate::membership::Membership;
-use crate::router::Router;
-use crate::standby_reads::Reads;
 
 impl Standby {
     /// Opens a standby, and lets the router read from it. Writes nothing to the store.

@@ -4,16 +4,15 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use skep_admin::conditions::{Condition, Kind};
+use skep_cluster::monitor::SLOW_MS;
+use skep_cluster::router::Router;
+use skep_cluster::vitals::Waiting;
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_protocol::PartitionId;
 use skep_protocol::node_message::SiteRole;
 use skep_system::cluster_clock::TOLERANCE_MS;
 use tracing::{info, warn};
-
-use super::succession::SLOW_MS;
-use crate::router::Router;
-use crate::vitals::Waiting;
 
 /// How long a refusal is reported, so that a scrape sees it.
 const REFUSAL_REPORTED: Duration = Duration::from_secs(15);
