@@ -90,7 +90,7 @@ spec:
       containers:
         - name: broker
           args: [broker]
-          image: skep:0.2.0
+          image: skep:0.3.0
           imagePullPolicy: IfNotPresent
           envFrom:
             - configMapRef: {name: skep}

@@ -80,7 +80,7 @@ spec:
       containers:
         - name: gateway
           args: [gateway]
-          image: skep:0.2.0
+          image: skep:0.3.0
           imagePullPolicy: IfNotPresent
           envFrom:
             - configMapRef: {name: skep}

@@ -15,18 +15,20 @@ pub const FEATURE_LEVEL_KEY: [u8; 2] = [1, 1];
 pub struct FeatureLevel(pub u32);
 
 impl FeatureLevel {
-    /// Release fd00b61.
+    /// Release 0.1.0.
     pub const V1: FeatureLevel = FeatureLevel(1);
-    /// Release 6db3a4c5.
+    /// Release 0.1.1.
     pub const V2: FeatureLevel = FeatureLevel(2);
-    /// Release d2d9676e.
+    /// Release 0.1.2.
     pub const V3: FeatureLevel = FeatureLevel(3);
     /// Release 0.2.0.
     pub const V4: FeatureLevel = FeatureLevel(4);
+    /// Release 0.3.0.
+    pub const V5: FeatureLevel = FeatureLevel(5);
     /// The level of the last release. Nothing may be added to it or to a lower one.
-    pub const RELEASED: FeatureLevel = FeatureLevel::V3;
+    pub const RELEASED: FeatureLevel = FeatureLevel::V4;
     /// The highest level that this program supports.
-    pub const LATEST: FeatureLevel = FeatureLevel::V4;
+    pub const LATEST: FeatureLevel = FeatureLevel::V5;
     /// The level of a partition that has recorded none. Levels up to this one are never recorded,
     /// because their releases could not read the record.
     pub const UNRECORDED: FeatureLevel = FeatureLevel::V2;

@@ -96,7 +96,11 @@ fn rollback_works_until_the_level_rises() {
         .unwrap();
     assert!(!refused.status.success(), "{}", text_of(&refused));
     place.skep(&["restore", "--to", "now"]);
-    start_previous(&place, "this version knows up to 3").kill();
+    start_previous(
+        &place,
+        &format!("this version knows up to {}", FeatureLevel::RELEASED),
+    )
+    .kill();
 }
 
 #[test]
@@ -153,7 +157,10 @@ fn raised_cluster_keeps_old_gateways_but_no_old_broker() {
     let upgraded = begin(second);
     cluster.places.iter().for_each(await_latest);
     upgraded.kill();
-    let _old = start_previous(second, "supports only level 3");
+    let _old = start_previous(
+        second,
+        &format!("supports only level {}", FeatureLevel::RELEASED),
+    );
     [embedded, standalone]
         .into_iter()
         .for_each(evaluate_conditions);
