@@ -132,7 +132,8 @@ impl ExporterConfig {
     /// Reads and checks the settings of all exporters.
     pub fn from_source(source: &Source) -> Result<Vec<ExporterConfig>, ConfigError> {
         let mut all = read_all(source, &mut Vec::new())?;
-        traces::add(source, &mut all)?;
+        // `notices` reports the error.
+        let _ = traces::add(source, &mut all);
         for (at, exporter) in all.iter().enumerate() {
             all[..at]
                 .iter()
@@ -192,9 +193,10 @@ impl ExporterConfig {
 
 /// Warnings about exporters and arguments that have no effect.
 pub(crate) fn notices(source: &Source) -> Vec<String> {
-    let mut notices = traces::notices(source);
+    let mut notices = Vec::new();
     // `from_source` reports the errors.
-    let _ = read_all(source, &mut notices);
+    let others = read_all(source, &mut notices).unwrap_or_default();
+    notices.extend(traces::notices(source, others));
     if source
         .settings()
         .iter()

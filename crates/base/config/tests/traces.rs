@@ -84,7 +84,7 @@ fn all_settings_are_read() {
 }
 
 #[test]
-fn wrong_value_is_named_without_its_secret() {
+fn wrong_value_turns_traces_off_and_shows_no_secret() {
     for wrong in [
         "OTEL_SDK_DISABLED=1",
         "OTEL_TRACES_EXPORTER=zipkin",
@@ -108,8 +108,14 @@ fn wrong_value_is_named_without_its_secret() {
         "~CLIENT_KEY=own.key;~TRACES_ENDPOINT=https://c",
     ] {
         let source = source(&format!("~ENDPOINT=http://c;{wrong}"));
-        let error = BrokerConfig::from_source(&source).expect_err(wrong);
-        let (error, name) = (error.to_string(), wrong.split('=').next().unwrap());
+        assert!(
+            BrokerConfig::from_source(&source)
+                .unwrap()
+                .exporters
+                .is_empty(),
+            "{wrong}"
+        );
+        let (error, name) = (source.warnings().concat(), wrong.split('=').next().unwrap());
         assert!(error.contains(name.trim_start_matches('~')), "{error}");
         assert!(!error.contains("secret"), "{error}");
     }
@@ -121,8 +127,8 @@ fn id_of_another_exporter_is_not_taken() {
     let variables = format!("{own}_CLASSNAME=JsonLinesExporter;{own}_ARGS_DIRECTORY=out");
     assert!(BrokerConfig::from_source(&source(&variables)).is_ok());
     let both = source(&format!("{variables};~ENDPOINT=http://c"));
-    let error = BrokerConfig::from_source(&both).unwrap_err();
-    assert!(error.to_string().contains("Rename that exporter"));
+    assert_eq!(BrokerConfig::from_source(&both).unwrap().sampler(), None);
+    assert!(both.warnings().concat().contains("Rename that exporter"));
 }
 
 #[test]

@@ -48,6 +48,11 @@ impl TraceSink {
         Ok(TraceSink { queue })
     }
 
+    /// Checks the endpoint, the headers and the files for TLS. It contacts no collector.
+    pub fn check(config: &TracesConfig) -> Result<(), SetupError> {
+        Collector::new(config).map(drop)
+    }
+
     /// An exporter for one partition.
     pub fn exporter(&self) -> TraceExporter {
         TraceExporter {

@@ -40,7 +40,7 @@ use crate::exporters::lineage::StoreLineage;
 use crate::exporters::stored::StoredCheckpoints;
 use crate::log_share::{disk_bytes, held_bytes_max};
 
-pub use configured::RESTARTED;
+pub use configured::{RESTARTED, drop_unusable_traces};
 
 /// All exporters of a node.
 pub struct Exporters {

@@ -112,7 +112,8 @@ pub async fn run_configured(
     for warning in &configuration.warnings {
         warn!("{warning}");
     }
-    let config = configuration.read;
+    let mut config = configuration.read;
+    skep_broker::drop_unusable_traces(&mut config);
     let mut interrupts = Interrupts::listen()?;
     if config.controls_clock {
         // Closing the terminal must not leave a temporary directory behind.

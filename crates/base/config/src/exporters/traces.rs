@@ -1,6 +1,9 @@
 //! The exporter of traces, which OpenTelemetry's standard environment variables configure.
 //!
-//! **Invariant**: no error or warning shows a header's value, or an endpoint.
+//! **Invariants**
+//! - No warning shows a header's value, or an endpoint.
+//! - Platforms set these variables for every program, so an unusable one stops nothing. It turns
+//!   traces off: without it, spans might go elsewhere, unprotected or unsampled.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -143,7 +146,7 @@ fn is_on(source: &Source) -> Result<bool, ConfigError> {
     Ok(chosen.unwrap_or_else(|| Variable::of_otlp(source, "ENDPOINT").is_some()))
 }
 
-/// Adds the exporter of traces to the others, if it is on.
+/// Adds the exporter of traces to the others, if it is on. An error is only to be reported.
 pub(super) fn add(source: &Source, all: &mut Vec<ExporterConfig>) -> Result<(), ConfigError> {
     if !is_on(source)? {
         return Ok(());
@@ -309,7 +312,10 @@ fn sampler(source: &Source) -> Result<Sampler, ConfigError> {
 }
 
 /// Warnings about variables that could concern traces, but have no effect.
-pub(super) fn notices(source: &Source) -> Vec<String> {
+pub(super) fn notices(source: &Source, mut others: Vec<ExporterConfig>) -> Vec<String> {
+    if let Err(error) = add(source, &mut others) {
+        return vec![format!("no traces are sent: {error}")];
+    }
     if is_on(source) != Ok(true) {
         return Vec::new();
     }

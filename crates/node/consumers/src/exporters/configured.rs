@@ -164,6 +164,16 @@ impl Configured {
     }
 }
 
+/// Turns traces off, with a warning, if the `OTEL_` variables name an unusable URL or file.
+pub fn drop_unusable_traces(config: &mut BrokerConfig) {
+    config.exporters.retain(|exporter| match &exporter.kind {
+        ExporterKind::Traces(traces) => TraceSink::check(traces)
+            .inspect_err(|error| tracing::warn!("no traces are sent: {error}"))
+            .is_ok(),
+        _ => true,
+    });
+}
+
 fn push(
     sink: Result<impl PushSink + 'static, ArgumentError>,
     interval: Duration,
