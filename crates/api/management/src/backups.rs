@@ -94,13 +94,22 @@ fn scheduled(id: u64) -> String {
     )
 }
 
+/// Parses the id of a backup that may exist. 0 is an id only where `skep dev` has used it.
+async fn stored_id(admin: &dyn Admin, text: &str) -> Option<u64> {
+    if text != "0" {
+        return parse_id(text);
+    }
+    let initial = admin.call(GetBackup { id: 0 }).await.ok()?;
+    (initial.state != BackupState::DoesNotExist).then_some(0)
+}
+
 /// `GET /actuator/backups/{id}`, as in 8.1, with the newer fields in addition. An id that ends in
 /// `*` asks for a list.
 pub async fn show(State(admin): State<Arc<dyn Admin>>, Path(id): Path<String>) -> Response {
     if let Some(prefix) = id.strip_suffix('*') {
         return list_by_prefix(&*admin, prefix).await;
     }
-    let Some(id) = parse_id(&id) else {
+    let Some(id) = stored_id(&*admin, &id).await else {
         return no_id(&id);
     };
     match admin.call(GetBackup { id }).await {
@@ -118,7 +127,7 @@ pub async fn show_newer(State(admin): State<Arc<dyn Admin>>, Path(id): Path<Stri
     if let Some(prefix) = id.strip_suffix('*') {
         return list_by_prefix(&*admin, prefix).await;
     }
-    let Some(id) = parse_id(&id) else {
+    let Some(id) = stored_id(&*admin, &id).await else {
         return no_id(&id);
     };
     match admin.call(GetBackup { id }).await {
@@ -149,7 +158,7 @@ async fn list_by_prefix(admin: &dyn Admin, prefix: &str) -> Response {
 
 /// `DELETE /actuator/backups/{id}`: answers 204, even if there is no such backup.
 pub async fn delete(State(admin): State<Arc<dyn Admin>>, Path(id): Path<String>) -> Response {
-    let Some(id) = parse_id(&id) else {
+    let Some(id) = stored_id(&*admin, &id).await else {
         return no_id(&id);
     };
     no_content(admin.call(DeleteBackup { id }).await)

@@ -93,10 +93,10 @@ impl<T: Shape + serde::Serialize> Answer for Accepted<T> {
     }
 }
 
-/// The id in the path: a positive number.
+/// The id in the path. The first base backup of `skep dev` has the id 0.
 pub fn id(asked: &Asked) -> Result<u64, Problem> {
     match asked.key()? {
-        id @ 1.. => Ok(id.unsigned_abs()),
+        id @ 0.. => Ok(id.unsigned_abs()),
         id => Err(not_positive(id)),
     }
 }
@@ -138,6 +138,9 @@ pub async fn get(asked: Asked, (): ()) -> Result<Json<RuntimeBackup>, Problem> {
     let id = id(&asked)?;
     let found = call(&asked, GetBackup { id }).await?;
     if found.state == BackupState::DoesNotExist {
+        if id == 0 {
+            return Err(not_positive(0));
+        }
         let detail = format!("There is no backup with the id {id}");
         return Err(Problem::not_found(detail));
     }
@@ -146,7 +149,12 @@ pub async fn get(asked: Asked, (): ()) -> Result<Json<RuntimeBackup>, Problem> {
 
 /// Deletes a backup.
 pub async fn delete(asked: Asked, (): ()) -> Result<(), Problem> {
-    call(&asked, DeleteBackup { id: id(&asked)? }).await
+    match id(&asked)? {
+        0 => Err(Problem::invalid_argument(
+            "Expected a backup id above 0, but it is 0. To delete the base backup of 'skep dev', run 'skep backup delete 0'",
+        )),
+        id => call(&asked, DeleteBackup { id }).await,
+    }
 }
 
 /// Gets the latest checkpoint and backup of each partition.

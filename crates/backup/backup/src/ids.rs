@@ -11,6 +11,8 @@ use serde::{Deserialize, Serialize};
 pub struct BackupId(pub u64);
 
 impl BackupId {
+    /// The id of the first base backup of `skep dev`. Users cannot request it.
+    pub const INITIAL: BackupId = BackupId(0);
     /// The highest id: requests and checkpoints hold signed 64-bit numbers.
     pub const MAX: BackupId = BackupId(i64::MAX as u64);
 }

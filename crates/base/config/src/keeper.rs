@@ -15,6 +15,8 @@ pub struct KeeperConfig {
     pub cleanup_schedule: Option<Recurrence>,
     /// Within which time all stored backups are read back.
     pub verify_within: Option<Duration>,
+    /// Whether automatic base backups avoid the ids that users choose. `skep dev` sets it.
+    pub spares_ids: bool,
 }
 
 /// When something is done again and again.
@@ -72,6 +74,7 @@ impl KeeperConfig {
             },
             cleanup_schedule: recurrence(source, &key("retention.cleanupSchedule"))?,
             verify_within: duration(source, &key("verifyWithin"))?,
+            spares_ids: false,
         })
     }
 }

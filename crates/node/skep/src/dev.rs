@@ -73,8 +73,19 @@ pub async fn run(arguments: DevArguments) -> Result<(), Failure> {
     let store = configuration.read.backup.store.as_ref();
     let has_own_store = store.is_some_and(|store| is_at(store, &backups));
     if has_own_store {
-        presets.extend(continuous_presets(&configuration.read.backup));
-        configuration = configuration::of_developer(file, &presets)?;
+        let chosen = configuration.read.backup.clone();
+        if chosen.continuous.is_none() {
+            match obstacle_to_archiving(&configuration.read, &backups) {
+                Some(reason) => configuration.warnings.push(format!(
+                    "there is no continuous backup, because {reason}. For point-in-time recovery, set ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS=true"
+                )),
+                None => {
+                    presets.extend(continuous_presets(&chosen));
+                    configuration = configuration::of_developer(file, &presets)?;
+                    configuration.read.backup.keeper.spares_ids = chosen.keeper.schedule.is_none();
+                }
+            }
+        }
         // The broker requires an existing backup directory, because a missing one may be a volume
         // that is not mounted.
         std::fs::create_dir_all(&backups).map_err(|error| {
@@ -103,6 +114,22 @@ pub async fn run(arguments: DevArguments) -> Result<(), Failure> {
             ),
             false => failure,
         },
+    )
+}
+
+/// Why a continuous backup that the user has not asked for would break what they do.
+fn obstacle_to_archiving(config: &BrokerConfig, backups: &Path) -> Option<&'static str> {
+    if config.controls_clock {
+        return Some("it would prevent purges in test mode (zeebe.clock.controlled)");
+    }
+    let has = |folder| {
+        backups
+            .join(folder)
+            .read_dir()
+            .is_ok_and(|mut all| all.next().is_some())
+    };
+    (has("backups") && !has("scheduled") && !has("journal")).then_some(
+        "this folder has only your own backups, and a base backup would take your next id",
     )
 }
 

@@ -78,7 +78,7 @@ pub async fn take(
     if latest.is_mixed {
         begin_generation(node, generation).await?;
     }
-    if generation > 0 && highest == 0 {
+    if generation > 0 && highest == 0 && id != BackupId::INITIAL {
         // Retention and `latest` rely on ids that ascend with time among the existing backups.
         let latest = highest_existing(node).await?;
         if latest >= id.0 {

@@ -28,6 +28,8 @@ const LOOK_PAUSE: Duration = Duration::from_secs(5 * 60);
 /// Pause after a backup that was needed for recovery. It doubles while the need remains.
 const BASE_PAUSE_MS: u64 = 5_000;
 const BASE_PAUSE_MS_MAX: u64 = 10 * 60_000;
+/// From this length of a log on, trimming its archive matters more than leaving ids to the user.
+const LONG_LOG_ENTRIES: u64 = 100_000;
 /// Pause before the first look after a start without a schedule.
 const FIRST_PAUSE: Duration = Duration::from_secs(60);
 /// Pause after the first failure to look at them, and the longest one.
@@ -146,7 +148,9 @@ impl<C: Cluster> Keeper<C> {
                 now_ms
             }
             Step::Take(id) | Step::Resume(id) => {
-                let id = usable_id(&self.store, id).await?;
+                let is_initial = self.settings.spares_ids && seen.is_empty();
+                let id =
+                    usable_id(&self.store, if is_initial { BackupId::INITIAL } else { id }).await?;
                 take(&*self.cluster, &self.store, id, now_ms).await?;
                 self.shown.note_store_change();
                 let pause_ms = self
@@ -198,6 +202,10 @@ impl<C: Cluster> Keeper<C> {
             self.base_attempt = None;
             return None;
         };
+        let is_only_old = status.restorable && status.problem.is_none();
+        if is_only_old && self.settings.spares_ids && !self.has_long_log().await {
+            return None;
+        }
         let Some((at_ms, pause_ms)) = self.base_attempt else {
             info!(reason = status.problem, "recovery needs a new base backup");
             return Some(now_ms);
@@ -208,6 +216,14 @@ impl<C: Cluster> Keeper<C> {
         } else {
             at_ms + pause_ms
         })
+    }
+
+    async fn has_long_log(&self) -> bool {
+        let archives = self.cluster.archives().await.unwrap_or_default();
+        archives
+            .iter()
+            .flatten()
+            .any(|one| one.next_index > LONG_LOG_ENTRIES)
     }
 
     fn show(&self, seen: &Seen) {

@@ -19,13 +19,13 @@ const PAUSE_MS_MAX: u64 = 60 * 60_000;
 /// Pause before a running backup is looked at again.
 const RUNNING_MS: u64 = 10_000;
 
-/// The latest checkpoints of all partitions; 0 before the first.
+/// The latest checkpoints of all partitions; `None` before the first.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Latest {
     /// The lowest id.
-    pub lowest: u64,
+    pub lowest: Option<u64>,
     /// The highest id.
-    pub highest: u64,
+    pub highest: Option<u64>,
 }
 
 /// What was seen, in the order in which it must be read.
@@ -82,7 +82,7 @@ impl Seen {
     /// The highest id of a checkpoint or a backup.
     fn highest(&self) -> u64 {
         let stored = self.backups.last().map_or(0, |status| status.backup_id.0);
-        self.latest.highest.max(stored)
+        self.latest.highest.unwrap_or(0).max(stored)
     }
 
     /// Drops the records of deleted backups from before a reset or a restore, which would bring
@@ -91,6 +91,11 @@ impl Seen {
         let next = self.highest().saturating_add(1).min(BackupId::MAX.0);
         self.scheduled.retain(|record| record.backup_id.0 <= next);
         self
+    }
+
+    /// Whether there is neither a checkpoint nor a backup.
+    pub fn is_empty(&self) -> bool {
+        self.latest.highest.is_none() && self.backups.is_empty()
     }
 
     /// An id above all that exist. It may exceed [`BackupId::MAX`].
@@ -128,17 +133,19 @@ impl Seen {
     fn is_interrupted(&self, id: BackupId, state: Option<BackupState>) -> bool {
         let may_go_on = match state {
             None => self.highest() <= id.0,
-            Some(BackupState::InProgress | BackupState::Incomplete) => self.latest.highest == id.0,
+            Some(BackupState::InProgress | BackupState::Incomplete) => {
+                self.latest.highest == Some(id.0)
+            }
             Some(_) => false,
         };
-        may_go_on && self.latest.lowest < id.0
+        may_go_on && self.latest.lowest < Some(id.0)
     }
 
     /// Defers a base backup while the latest backup runs: that may become the base, and a newer one
     /// would make it skip the index.
     pub fn after_running(&self, due_ms: u64, now_ms: u64) -> u64 {
         let is_running = self.backups.last().is_some_and(|last| {
-            last.state == BackupState::InProgress && last.backup_id.0 == self.latest.highest
+            last.state == BackupState::InProgress && Some(last.backup_id.0) == self.latest.highest
         });
         match is_running {
             true => due_ms.max(now_ms + RUNNING_MS),
@@ -154,8 +161,8 @@ impl Seen {
                 return Step::Resume(record.backup_id);
             }
             // No partition knows an upload that the cluster before a restore has left behind.
-            let is_running =
-                state == Some(BackupState::InProgress) && self.latest.highest >= record.backup_id.0;
+            let is_running = state == Some(BackupState::InProgress)
+                && self.latest.highest >= Some(record.backup_id.0);
             if due_ms <= now_ms && is_running {
                 return Step::Wait(now_ms + RUNNING_MS);
             }

@@ -20,6 +20,8 @@ pub struct KeeperSettings {
     pub rules: RetentionRules,
     /// Whether the partitions' logs are stored, which needs a backup to begin with.
     pub continuous: bool,
+    /// Whether the first backup has the id 0, and age alone replaces no base of a short archive.
+    pub spares_ids: bool,
     /// Within which time everything stored is read back.
     pub verify_within: Option<Duration>,
     /// The time zone of the schedules, and of the days of the rules.
@@ -52,6 +54,7 @@ impl KeeperSettings {
             },
             continuous: backup.continuous.is_some(),
             verify_within: config.verify_within,
+            spares_ids: config.spares_ids,
             zone,
         })
     }

@@ -34,8 +34,8 @@ impl Cluster for ManagedNode {
         Box::pin(async move {
             let all = Checkpoints::read(self).await?;
             Ok(Latest {
-                lowest: all.ids.iter().min().copied().flatten().unwrap_or(0),
-                highest: all.highest(),
+                lowest: all.ids.iter().min().copied().flatten(),
+                highest: all.ids.iter().max().copied().flatten(),
             })
         })
     }

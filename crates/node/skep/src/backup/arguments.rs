@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use skep_backup::{BackupId, Sample};
 
 use crate::backup::find::FindArguments;
-use crate::backup::reference::{BackupReference, backup_id, backup_reference};
+use crate::backup::reference::{BackupReference, backup_id, stored_reference};
 use crate::cli::{TlsArguments, duration};
 use crate::instances::since;
 
@@ -169,14 +169,14 @@ pub enum BackupCommand {
     #[command(after_help = "Examples:\n  skep backup show 1\n  skep backup show latest")]
     Show {
         /// Id of the backup, or latest for the highest id on any timeline
-        #[arg(value_parser = backup_reference)]
+        #[arg(value_parser = stored_reference)]
         id: BackupReference,
     },
     /// Read a backup back and check every hash and reference, straight from the store.
     #[command(after_help = VERIFY_HELP)]
     Verify {
         /// Id of the backup, or latest for the latest completed one
-        #[arg(value_parser = backup_reference)]
+        #[arg(value_parser = stored_reference)]
         id: BackupReference,
         /// Read only part N of M of the chunks
         #[arg(long, value_name = "N/M", value_parser = sample, default_value = "1/1")]
@@ -192,7 +192,7 @@ pub enum BackupCommand {
     #[command(after_help = COPY_HELP)]
     Copy {
         /// Id of the backup, or latest for the latest completed one
-        #[arg(value_parser = backup_reference)]
+        #[arg(value_parser = stored_reference)]
         id: BackupReference,
         /// Configuration file that describes the other store
         #[arg(long, value_name = "FILE")]
@@ -202,7 +202,7 @@ pub enum BackupCommand {
     #[command(after_help = REHEARSE_HELP)]
     Rehearse {
         /// Id of the backup, or latest for the latest completed one
-        #[arg(value_parser = backup_reference)]
+        #[arg(value_parser = stored_reference)]
         id: BackupReference,
         /// Where the folder is created; it needs as much room as the data of all partitions
         /// [default: the folder for temporary files]
@@ -219,7 +219,7 @@ pub enum BackupCommand {
     #[command(after_help = "Example:\n  skep backup delete 1")]
     Delete {
         /// Id of the backup, or latest for the highest id on any timeline
-        #[arg(value_parser = backup_reference)]
+        #[arg(value_parser = stored_reference)]
         id: BackupReference,
     },
     /// Forget the ids of deleted backups, so that lower ids can be used again.
@@ -236,7 +236,7 @@ pub enum BackupCommand {
     #[command(after_help = "Example:\n  skep backup wait latest --timeout 10m")]
     Wait {
         /// Id of the backup, or latest for the highest id on any timeline
-        #[arg(value_parser = backup_reference)]
+        #[arg(value_parser = stored_reference)]
         id: BackupReference,
         /// How long to wait
         #[arg(long, value_name = "TIME", value_parser = duration, default_value = "10m")]

@@ -35,6 +35,14 @@ pub fn backup_reference(text: &str) -> Result<BackupReference, String> {
     Ok(BackupReference::Id(id))
 }
 
+/// The same, or 0 for the first base backup of `skep dev`.
+pub fn stored_reference(text: &str) -> Result<BackupReference, String> {
+    match text {
+        "0" => Ok(BackupReference::Id(BackupId::INITIAL)),
+        _ => backup_reference(text),
+    }
+}
+
 /// The highest id of the backups that `counts` accepts.
 pub fn highest(all: &[Report], counts: impl Fn(&Report) -> bool) -> Result<BackupId, Failure> {
     let counting = all.iter().filter(|report| counts(report));

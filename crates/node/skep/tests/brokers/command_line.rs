@@ -152,7 +152,7 @@ fn dev_has_everything_in_one_folder_for_this_machine() {
         gateway.contains("127.0.0.1:") && !gateway.contains("on all addresses"),
         "{gateway}"
     );
-    place.insist(&["backup", "wait", "1"]);
+    place.insist(&["backup", "wait", "0"]);
     assert_eq!(broker.stop(), Some(0));
     let entries = std::fs::read_dir(place.directory.path()).unwrap();
     let names: Vec<_> = entries.map(|entry| entry.unwrap().file_name()).collect();
@@ -166,11 +166,11 @@ fn dev_restores_the_latest_backup_and_goes_on() {
         .variables
         .retain(|(set, _)| set != "ZEEBE_BROKER_DATA_DIRECTORY");
     let broker = Running::spawn(place.command(SKEP).arg("dev"));
-    place.insist(&["backup", "wait", "1"]);
+    place.insist(&["backup", "wait", "0"]);
     write(&place, "order.bpmn", order());
     place.skep(&["deploy", "order.bpmn"]);
     place.skep(&["start", "order", "--variables", "{}"]);
-    place.take_backup(2);
+    place.take_backup(1);
     assert_eq!(broker.stop(), Some(0));
     std::fs::remove_dir_all(place.directory.path().join("skep-data/data")).unwrap();
     let broker = Running::spawn(place.command(SKEP).args(["dev", "--restore", "latest"]));
@@ -203,7 +203,7 @@ fn second_dev_needs_one_option_for_its_ports() {
         [0, 1, 2].map(|offset| format!("127.0.0.1:{}", port + offset));
     place.skep(&["processes", "--rest", &rest]);
     place.skep(&["status", "--gateway", &gateway]);
-    place.insist(&["backup", "wait", "1", "--management", &management]);
+    place.insist(&["backup", "wait", "0", "--management", &management]);
 }
 
 #[test]

@@ -225,7 +225,7 @@ fn folder_of_skep_dev_is_not_used_for_another_cluster() {
     let mut here = Place::without_store(1);
     here.unset("ZEEBE_BROKER_DATA_DIRECTORY");
     let dev = crate::common::Running::spawn(here.command(crate::common::SKEP).arg("dev"));
-    here.insist(&["backup", "wait", "1"]);
+    here.take_backup(1);
     here.skep(&["backup", "check-store"]);
     // In another terminal, only its backups show that the broker is that of the folder.
     here.unset("MANAGEMENT_SERVER_PORT");

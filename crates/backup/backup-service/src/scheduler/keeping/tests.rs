@@ -34,6 +34,8 @@ struct World {
     silent: Option<usize>,
     /// Whether the journal has a gap behind the latest backup.
     has_gap: bool,
+    /// The length of the log, if the base backup is more than a day old.
+    old_log: Option<u64>,
 }
 
 #[derive(Clone, Default)]
@@ -79,8 +81,8 @@ impl Cluster for Scripted {
         let latest = self.world().latest;
         Box::pin(async move {
             Ok(Latest {
-                lowest: latest[0].min(latest[1]),
-                highest: latest[0].max(latest[1]),
+                lowest: Some(latest[0].min(latest[1])).filter(|id| *id > 0),
+                highest: Some(latest[0].max(latest[1])).filter(|id| *id > 0),
             })
         })
     }
@@ -92,11 +94,13 @@ impl Cluster for Scripted {
 
     fn recovery(&self) -> BoxFuture<'_, skep_admin::RecoveryStatus> {
         let world = self.world();
+        let is_old = world.old_log.is_some();
         let is_complete = |one: &BackupStatus| one.state == BackupState::Completed;
         let missing = world.has_gap || !world.backups.iter().any(is_complete);
         Box::pin(async move {
             skep_admin::RecoveryStatus {
-                needs_backup: missing,
+                needs_backup: missing || is_old,
+                restorable: !missing,
                 ..Default::default()
             }
         })
@@ -107,7 +111,14 @@ impl Cluster for Scripted {
     }
 
     fn archives(&self) -> BoxFuture<'_, Option<Vec<Option<skep_admin::ArchiveProgress>>>> {
-        Box::pin(async { None })
+        let progress = self
+            .world()
+            .old_log
+            .map(|next_index| skep_admin::ArchiveProgress {
+                next_index,
+                ..Default::default()
+            });
+        Box::pin(async { Some(vec![progress]) })
     }
 
     fn take(&self, id: BackupId) -> BoxFuture<'_, Result<bool, RequestError>> {
@@ -159,6 +170,7 @@ impl Test {
                 ..Default::default()
             },
             continuous: false,
+            spares_ids: false,
             verify_within: None,
             zone: TimeZone::UTC,
         };
@@ -436,8 +448,8 @@ impl Believer {
         match self.done {
             0 => {
                 self.seen.latest = Latest {
-                    lowest: common.latest,
-                    highest: common.latest,
+                    lowest: Some(common.latest).filter(|id| *id > 0),
+                    highest: Some(common.latest).filter(|id| *id > 0),
                 };
             }
             1 => {
@@ -517,5 +529,26 @@ async fn a_cleanup_schedules_the_next_one() {
         let next = test.look().await.unwrap();
         assert_eq!(next, MIDNIGHT_MS + hour * HOUR_MS);
         test.cluster.world().now_ms = next;
+    }
+}
+
+#[tokio::test]
+async fn spared_ids_are_used_only_for_a_gap_or_a_long_log() {
+    for (has_gap, entries, expected) in [
+        (false, 9, &[0][..]),
+        (true, 9, &[0, 1]),
+        (false, 100_001, &[0, 1]),
+    ] {
+        let mut test = Test::new(KeeperSettings {
+            schedule: None,
+            continuous: true,
+            spares_ids: true,
+            ..Test::hourly().settings
+        });
+        test.pass(MINUTE_MS).await;
+        test.cluster.world().has_gap = has_gap;
+        test.cluster.world().old_log = Some(entries);
+        test.look().await.unwrap();
+        assert_eq!(test.cluster.ids(), expected);
     }
 }

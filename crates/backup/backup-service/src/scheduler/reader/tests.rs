@@ -92,8 +92,8 @@ impl Cluster for Scripted {
     fn latest(&self) -> BoxFuture<'_, Result<Latest, RequestError>> {
         let id = *self.taken.lock().unwrap();
         let latest = Latest {
-            lowest: id,
-            highest: id,
+            lowest: Some(id).filter(|id| *id > 0),
+            highest: Some(id).filter(|id| *id > 0),
         };
         Box::pin(async move { Ok(latest) })
     }
@@ -148,6 +148,7 @@ async fn damaged() -> Reader<Scripted> {
         cleanup: None,
         rules: skep_backup::RetentionRules::default(),
         continuous: false,
+        spares_ids: false,
         verify_within: Some(Duration::from_secs(3600)),
         zone: TimeZone::UTC,
     };
