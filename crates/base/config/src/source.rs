@@ -31,6 +31,8 @@ pub struct Source {
     documents: Vec<Document>,
     /// Documents of files that the user may expect to be read, but are not.
     unread: Vec<Document>,
+    /// Files that were skipped as those of another application.
+    foreign: Vec<String>,
     /// Values from the documents that apply.
     file: BTreeMap<String, String>,
     /// The precedence of each of those keys and lists.
@@ -77,6 +79,33 @@ impl Source {
             is_on_disk: true,
             ..Inputs::new(path, environment)?
         })
+    }
+
+    /// Like [`Source::read`] without a named file, for the folder of a user's project: its own
+    /// `application.yaml` is skipped, unless it contains or leads to settings of a broker.
+    pub fn read_in_project(
+        path: &Path,
+        environment: impl IntoIterator<Item = (String, String)>,
+    ) -> Result<Source, ConfigError> {
+        let inputs = Inputs {
+            is_on_disk: true,
+            program: Some("broker".to_owned()),
+            ..Inputs::new(path, environment)?
+        };
+        let all = Source::load(&inputs);
+        let own = Source::load(&Inputs {
+            skips_foreign: true,
+            ..inputs
+        })?;
+        let adds_settings = |all: &Source| {
+            let mut values = all.file.iter();
+            values.any(|(key, value)| {
+                loader::is_of_broker(key)
+                    && (own.file.get(key) != Some(value)
+                        || own.resolve(key, value) != all.resolve(key, value))
+            })
+        };
+        Ok(all.ok().filter(adds_settings).unwrap_or(own))
     }
 
     /// The values as `broker` or `gateway` sees them: its name is the first active profile.
@@ -149,7 +178,12 @@ impl Source {
         let of_files = unread.iter().map(|path| {
             format!("{path} is not read: remove it, or add it to SPRING_CONFIG_ADDITIONALLOCATION")
         });
-        of_keys.chain(of_variables).chain(of_files).collect()
+        let of_foreign = self.foreign.iter().map(|path| format!("{path} is not read, because it has no setting of a broker. To read it, name it with --config"));
+        of_keys
+            .chain(of_variables)
+            .chain(of_files)
+            .chain(of_foreign)
+            .collect()
     }
 
     /// The configured value of a key: from the environment, else from the file. Empty text counts

@@ -83,7 +83,10 @@ pub fn of_developer(
     named: Option<&Path>,
     presets: &[Preset],
 ) -> Result<Configuration<BrokerConfig>, Failure> {
-    let mut source = read(named, "broker")?;
+    let mut source = match named {
+        Some(_) => read(named, "broker")?,
+        None => Source::read_in_project(&default_path(), environment()?)?,
+    };
     for preset in presets {
         if preset.always || !source.is_chosen(preset.key)? {
             source.set(preset.key, &preset.value);

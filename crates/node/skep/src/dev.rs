@@ -28,6 +28,15 @@ pub fn backups_here() -> Option<PathBuf> {
     backups.is_dir().then_some(backups)
 }
 
+/// The configuration for a command about backups. Beside the folder of `skep dev`, it reads the same
+/// files as that does.
+pub fn configuration_here(file: Option<&Path>) -> Result<Configuration<BrokerConfig>, Failure> {
+    match backups_here() {
+        Some(_) => configuration::of_developer(file, &[]),
+        None => configuration::of_broker(file),
+    }
+}
+
 /// Whether a store is the default folder by its relative path, which `./run` always sets.
 pub fn is_own_store(store: &BackupStoreConfig) -> bool {
     match store {
@@ -73,19 +82,17 @@ pub async fn run(arguments: DevArguments) -> Result<(), Failure> {
     let store = configuration.read.backup.store.as_ref();
     let has_own_store = store.is_some_and(|store| is_at(store, &backups));
     if has_own_store {
-        let chosen = configuration.read.backup.clone();
-        if chosen.continuous.is_none() {
-            match obstacle_to_archiving(&configuration.read, &backups) {
-                Some(reason) => configuration.warnings.push(format!(
-                    "there is no continuous backup, because {reason}. For point-in-time recovery, set ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS=true"
-                )),
-                None => {
-                    presets.extend(continuous_presets(&chosen));
-                    configuration = configuration::of_developer(file, &presets)?;
-                    configuration.read.backup.keeper.spares_ids = chosen.keeper.schedule.is_none();
-                }
-            }
-        }
+        let chosen = &configuration.read.backup;
+        presets.extend(continuous_presets(chosen));
+        let mut preset = configuration::of_developer(file, &presets)?;
+        let is_added = chosen.continuous.is_none() && preset.read.backup.continuous.is_some();
+        preset.read.backup.keeper.spares_ids = is_added && chosen.keeper.schedule.is_none();
+        match obstacle_to_archiving(&preset.read, &backups).filter(|_| is_added) {
+Some(reason) => configuration.warnings.push(format!(
+"there is no continuous backup, because {reason}. For point-in-time recovery, set ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS=true"
+)),
+None => configuration = preset,
+}
         // The broker requires an existing backup directory, because a missing one may be a volume
         // that is not mounted.
         std::fs::create_dir_all(&backups).map_err(|error| {

@@ -76,7 +76,7 @@ pub async fn offline(arguments: OfflineArguments) -> Result<(), Failure> {
 fn own_or_of_developer(
     file: Option<&std::path::Path>,
 ) -> Result<Configuration<BrokerConfig>, Failure> {
-    let own = configuration::of_broker(file)?;
+    let own = dev::configuration_here(file)?;
     if own.read.backup.store.is_some() || dev::backups_here().is_none() {
         return Ok(own);
     }

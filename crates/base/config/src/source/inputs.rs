@@ -21,6 +21,8 @@ pub(super) struct Inputs {
     pub variables: BTreeMap<String, String>,
     /// System properties and `SPRING_APPLICATION_JSON`, which override the variables in this order.
     pub overrides: [Document; 2],
+    /// Whether files that were only found, and configure no broker, are skipped.
+    pub skips_foreign: bool,
     /// The program's own profile, if it is known.
     pub program: Option<String>,
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::Source;
-use super::locations::{Location, Resolver, directory_of};
+use super::locations::{Location, Resolver, directory_of, text_of};
 use crate::documents::Document;
 use crate::limits::CONFIG_DEPTH_MAX;
 use crate::names::{relaxed, squashed};
@@ -40,6 +40,8 @@ struct Node {
     document: Document,
     is_active: bool,
     is_of_profile: bool,
+    /// Whether it is a root with default locations, which the user has not named.
+    is_default: bool,
     /// Whether it has moved up to its grandparent, which happens at most once.
     is_hoisted: bool,
     /// Groups of locations; `None` until the document is active.
@@ -58,6 +60,7 @@ struct Loader<'a> {
     /// In descending precedence.
     roots: Vec<usize>,
     seen: BTreeSet<PathBuf>,
+    foreign: Vec<String>,
     platform: Option<String>,
     profiles: Option<Vec<String>>,
 }
@@ -76,6 +79,7 @@ pub(super) fn load(base: &Source) -> Result<Source, ConfigError> {
         nodes: Vec::new(),
         roots: Vec::new(),
         seen: BTreeSet::new(),
+        foreign: Vec::new(),
         platform: None,
         profiles: None,
     };
@@ -95,6 +99,7 @@ pub(super) fn load(base: &Source) -> Result<Source, ConfigError> {
     let mut source = loader.merged();
     source.documents = loader.ordered().map(|node| node.document.clone()).collect();
     source.unread = loader.unread()?;
+    source.foreign = loader.foreign;
     source.profiles = loader.profiles.unwrap_or_default();
     Ok(source)
 }
@@ -112,6 +117,7 @@ impl Loader<'_> {
             self.add_root(vec![group]);
         }
         let mut locations = list(LOCATION)?;
+        let is_default = locations.is_empty() && list(NAME)?.is_empty();
         if let Some(documents) = &base.inputs.named {
             self.seen.insert(identity(&base.inputs.path));
             let beside = self.beside_main().into_iter().map(Location::only_profiles);
@@ -121,7 +127,8 @@ impl Loader<'_> {
             locations = DEFAULT_LOCATIONS.map(str::to_owned).into();
         }
         for group in self.groups(&locations, here)?.into_iter().rev() {
-            self.add_root(vec![group]);
+            let root = self.add_root(vec![group]);
+            self.nodes[root].is_default = is_default;
         }
         Ok(())
     }
@@ -250,10 +257,38 @@ impl Loader<'_> {
         let mut children = Vec::new();
         for resource in resources.iter().rev() {
             if self.seen.insert(identity(&resource.path)) {
-                children.extend(self.add_documents(resource.read()?, resource.is_of_profile)?);
+                let documents = resource.read();
+                if self.nodes[id].is_default
+                    && self.is_foreign(&resource.path, documents.as_deref().ok())
+                {
+                    self.foreign.push(resource.path.display().to_string());
+                } else {
+                    children.extend(self.add_documents(documents?, resource.is_of_profile)?);
+                }
             }
         }
         Ok(children)
+    }
+
+    /// Whether a file at a default location is to be skipped. Every release has read the YAML
+    /// files in the main file's directory.
+    fn is_foreign(&self, path: &Path, documents: Option<&[Document]>) -> bool {
+        let inputs = &self.base.inputs;
+        let is_main = identity(path).parent() == identity(&inputs.path).parent()
+            && path
+                .extension()
+                .is_some_and(|it| it == "yaml" || it == "yml");
+        inputs.skips_foreign
+            && !is_main
+            && match documents {
+                Some(all) => !all
+                    .iter()
+                    .flat_map(|one| one.values.keys())
+                    .any(|key| is_of_broker(key)),
+                // Such as a template with Maven's @version@. A broken file of a broker is an error.
+                None => text_of(path)
+                    .is_ok_and(|text| !["zeebe", "camunda"].iter().any(|name| text.contains(name))),
+            }
     }
 
     /// The profile files of an import override those of the importing file.
@@ -397,6 +432,23 @@ impl Source {
         Ok(self
             .spring_list(key)?
             .and_then(|words| words.first().map(|word| squashed(word))))
+    }
+}
+
+/// Whether only a broker has this key, and no Spring application that is its client.
+pub(super) fn is_of_broker(key: &str) -> bool {
+    const OF_CLIENTS: [&str; 7] = [
+        "bpm",
+        "client",
+        "connector",
+        "operate",
+        "processtest",
+        "tasklist",
+        "worker",
+    ];
+    match key.split_once('.') {
+        Some(("zeebe" | "camunda", rest)) => !OF_CLIENTS.iter().any(|one| rest.starts_with(one)),
+        _ => key.starts_with("management.server.authentication"),
     }
 }
 

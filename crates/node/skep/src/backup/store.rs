@@ -299,7 +299,7 @@ fn settings(
     config: Option<&Path>,
     other: Option<&Path>,
 ) -> Result<(BackupStoreConfig, BrokerConfig), Failure> {
-    let configuration = configuration::of_broker(config)?;
+    let configuration = dev::configuration_here(config)?;
     for warning in &configuration.warnings {
         eprintln!("warning: {}", crate::text::lines(&warning.to_string()));
     }

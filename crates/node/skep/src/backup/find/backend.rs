@@ -17,9 +17,9 @@ use skep_recovery::past::PastError;
 
 use crate::backup::dev_store;
 use crate::backup::store::Store;
+use crate::dev;
 use crate::failure::{Code, Failure};
 use crate::instances::{Api, text_of};
-use crate::{configuration, dev};
 
 const ROUTE: &str = "/process-instance-restorations";
 
@@ -32,7 +32,7 @@ pub enum Prepared {
 /// Whether this machine has the settings of a backup store, or was told that it has. The folder of
 /// `skep dev` counts only if the URLs address its stopped broker: a running one reads its own store.
 pub async fn has_store(file: Option<&Path>, urls: &[&str]) -> Result<bool, Failure> {
-    let config = configuration::of_broker(file)?.read;
+    let config = crate::dev::configuration_here(file)?.read;
     match &config.backup.store {
         Some(store) if file.is_some() || !dev::is_own_store(store) => return Ok(true),
         None if dev::backups_here().is_none() => return Ok(file.is_some()),
