@@ -93,6 +93,21 @@ impl ClusterConfig {
         self.layout().size()
     }
 
+    /// Whether only its contact points open the internal port of this single broker, and any host
+    /// may connect there.
+    pub fn has_incidental_port(&self) -> bool {
+        let layout = self.layout();
+        layout.size() == 1
+            && layout.version == 0
+            && self.internal.as_ref().is_some_and(|it| {
+                let has_mtls = it
+                    .tls
+                    .as_ref()
+                    .is_some_and(|tls| tls.client_authorities.is_some());
+                !it.expects_others && !it.contacts.is_empty() && !has_mtls
+            })
+    }
+
     /// The present voters of a partition, the preferred leader first.
     pub fn replicas(&self, partition: u32) -> Vec<u32> {
         self.layout().replicas(partition).to_vec()

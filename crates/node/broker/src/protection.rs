@@ -18,7 +18,7 @@ use futures::future::BoxFuture;
 use skep_admin::conditions::{Condition, Kind};
 use skep_cluster::access_checks::AccessChecks;
 use skep_cluster::router::Router;
-use skep_config::{ChecksConfig, ManagementMode};
+use skep_config::{ChecksConfig, ClusterConfig, ManagementMode};
 use skep_gateway::ProtectionGate;
 use skep_management::{Health, Node, Policy};
 use skep_protocol::node_message::SiteRole;
@@ -39,6 +39,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 const UNKNOWN: &str = "No partition with a leader has told this node yet which access checks the cluster requires. Try again later";
 const OUTDATED_GATEWAY: &str = "A standalone gateway runs an earlier release. It does not check the tenants of documents, and its management port may accept changes without permissions. Upgrade all standalone gateways";
+const EXPOSED_PORT: &str = "Clients need credentials, but zeebe.broker.cluster.initialContactPoints opens the internal port of this single broker, which asks for none. Remove that setting, or enable mTLS with zeebe.broker.network.security";
 const OPEN_PORT: &str = "Authorizations are on, but the management port accepts changes, such as the deletion of backups, without credentials. Set management.server.authentication.mode to PERMISSIONS or BASIC. To keep the port open, set MANAGEMENT_SERVER_AUTHENTICATION_MODE=NONE";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -62,9 +63,13 @@ pub struct ProtectionMonitor {
 
 impl ProtectionMonitor {
     /// For a node with these settings. Requests wait until it [runs](Self::run).
-    pub fn new(router: &Arc<Router>, own: ChecksConfig) -> Arc<ProtectionMonitor> {
+    pub fn new(
+        router: &Arc<Router>,
+        own: ChecksConfig,
+        cluster: Option<&ClusterConfig>,
+    ) -> Arc<ProtectionMonitor> {
         Arc::new(ProtectionMonitor {
-            peers: Arc::new(AccessChecks::new(router.own, own)),
+            peers: Arc::new(AccessChecks::new(router.own, own).in_cluster(cluster.cloned())),
             router: Arc::clone(router),
             own,
             state: watch::Sender::new(State::Starting),
@@ -191,6 +196,11 @@ impl ProtectionMonitor {
                 self.peers
                     .has_outdated_gateway()
                     .then(|| OUTDATED_GATEWAY.to_owned())
+            })
+            .or_else(|| {
+                self.peers
+                    .is_port_exposed()
+                    .then(|| EXPOSED_PORT.to_owned())
             })
     }
 

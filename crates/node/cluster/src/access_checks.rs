@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use skep_config::{BrokerConfig, ChecksConfig};
+use skep_config::{BrokerConfig, ChecksConfig, ClusterConfig};
 use skep_protocol::NodeId;
 use skep_protocol::values::check;
 use skep_transport::GATEWAY_MIN;
@@ -37,6 +37,8 @@ const FOLLOWS_RECORD: u8 = 32;
 pub struct AccessChecks {
     node: NodeId,
     own: u8,
+    /// Only on a broker.
+    cluster: Option<ClusterConfig>,
     peers: Mutex<BTreeMap<NodeId, u8>>,
 }
 
@@ -83,8 +85,24 @@ impl AccessChecks {
         AccessChecks {
             node,
             own: checks.enabled | if is_open { IS_OPEN } else { 0 },
+            cluster: None,
             peers: Mutex::default(),
         }
+    }
+
+    /// The same for a broker of this cluster.
+    pub fn in_cluster(self, cluster: Option<ClusterConfig>) -> AccessChecks {
+        AccessChecks { cluster, ..self }
+    }
+
+    /// Whether this broker requires credentials, but has an unprotected internal port that its
+    /// operator may not know of: before 0.2.0, the same settings left it closed.
+    pub fn is_port_exposed(&self) -> bool {
+        self.own & check::AUTHENTICATION != 0
+            && self
+                .cluster
+                .as_ref()
+                .is_some_and(ClusterConfig::has_incidental_port)
     }
 
     /// The checks that any connected broker makes.
@@ -159,6 +177,16 @@ impl AccessChecks {
     /// Why the requests of a node are refused, if they are. Brokers are always served, because they
     /// differ during a rolling restart.
     pub(crate) fn refusal_of(&self, peer: NodeId) -> Option<String> {
+        let authenticates = || {
+            self.peers()
+                .get(&peer)
+                .is_some_and(|it| it & check::AUTHENTICATION != 0)
+        };
+        if peer >= GATEWAY_MIN && self.is_port_exposed() && !authenticates() {
+            return Some(refusal(
+                "authentication, or enable mTLS between the nodes (zeebe.broker.network.security)",
+            ));
+        }
         if self.own & (check::AUTHORIZATIONS | check::TENANTS) == 0 || peer < GATEWAY_MIN {
             return None;
         }
