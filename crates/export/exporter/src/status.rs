@@ -61,6 +61,7 @@ pub struct Status {
     /// Has its own lock, so that readers never wait for the disk. It is `None` once it is closed.
     file: Mutex<Option<Option<CheckpointFile>>>,
     failure: Mutex<Option<String>>,
+    warning: Mutex<Option<String>>,
     /// Where the log begins, if a snapshot has replaced the replica's state.
     log_begins: Mutex<Option<Progress>>,
 }
@@ -72,6 +73,7 @@ impl Status {
         Status {
             exported: AtomicI64::new(position.0),
             acknowledged: AtomicI64::new(position.0),
+            warning: Mutex::default(),
             last_backup: AtomicI64::new(0),
             change: AtomicU64::new(0),
             released: AtomicU64::new(next.0),
@@ -236,6 +238,22 @@ impl Status {
     /// Exported and skipped records by value type.
     pub fn counts(&self) -> Vec<Counted> {
         self.counts.all()
+    }
+
+    /// What will stop the exporter later, unless an operator acts.
+    pub fn warning(&self) -> Option<String> {
+        self.warning
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
+    /// Sets that warning, and returns the previous one.
+    pub fn set_warning(&self, warning: Option<String>) -> Option<String> {
+        std::mem::replace(
+            &mut self.warning.lock().unwrap_or_else(PoisonError::into_inner),
+            warning,
+        )
     }
 
     /// Why the exporter cannot continue for now, if it cannot.

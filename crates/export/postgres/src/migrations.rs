@@ -55,10 +55,6 @@ pub fn migrate(db: &Connection) -> Result<(), Error> {
     if SET_ASIDE.exists(db)? || db.value(sql, &name)? {
         return SET_ASIDE.migrate(db);
     }
-    tracing::warn!(
-        schema = db.schema,
-        "the exporter's role may not create the tables for rows that are set aside, so the export will stop at the next restore; grant it CREATE on the schema"
-    );
     Ok(())
 }
 

@@ -27,6 +27,8 @@ pub struct PostgresSink {
     checkpoint: Option<Checkpoint>,
     /// Whether a table lacked rows of that checkpoint when it was read.
     is_incomplete: bool,
+    /// Whether the role could not create the tables for rows that are set aside.
+    lacks_set_aside: bool,
     written_at: Instant,
     retention: Option<Retention>,
 }
@@ -49,6 +51,7 @@ impl PostgresSink {
             },
             checkpoint: None,
             is_incomplete: false,
+            lacks_set_aside: false,
             written_at: Instant::now(),
             retention: config.retention.map(Retention::new),
         }
@@ -77,12 +80,18 @@ impl Link {
 
 impl RowSink for PostgresSink {
     fn open(&mut self) -> Result<Option<Checkpoint>, SinkError> {
+        if self.lacks_set_aside {
+            // The privilege may have been granted since.
+            self.link
+                .transaction(|partition| migrations::migrate(partition.db))?;
+        }
         let damaged;
-        (self.checkpoint, damaged) = self.link.transaction(|partition| {
+        (self.checkpoint, damaged, self.lacks_set_aside) = self.link.transaction(|partition| {
             let checkpoint = partition.lock()?;
             Ok((
                 checkpoint,
                 Witnesses::read(partition)?.damaged_table(partition)?,
+                !migrations::has_set_aside(partition.db)?,
             ))
         })?;
         if let (Some(table), false) = (damaged, self.is_incomplete) {
@@ -99,6 +108,10 @@ impl RowSink for PostgresSink {
 
     fn is_incomplete(&self) -> bool {
         self.is_incomplete
+    }
+
+    fn warning(&self) -> Option<String> {
+        self.lacks_set_aside.then(|| format!("the export will stop at the next restore, because its role may not create the tables for rows that are set aside. Run 'GRANT CREATE ON SCHEMA \"{}\" TO' that role", self.link.config.schema))
     }
 
     fn owner(&mut self, of: PartitionId) -> Result<Option<Owner>, SinkError> {

@@ -566,6 +566,14 @@ impl Exporters {
         }
     }
 
+    /// What will stop an exporter later, unless an operator acts.
+    pub fn warning(&self) -> Option<String> {
+        self.running()
+            .seen
+            .iter()
+            .find_map(|seen| Some(format!("{}: {}", seen.id, seen.status.warning()?)))
+    }
+
     fn running(&self) -> MutexGuard<'_, Running> {
         // No code that can panic runs under the lock.
         self.running.lock().unwrap_or_else(PoisonError::into_inner)

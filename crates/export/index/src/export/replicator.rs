@@ -118,6 +118,11 @@ impl Replicator {
         }
     }
 
+    /// See [`RowSink::warning`].
+    pub fn warning(&self) -> Option<String> {
+        self.sink.warning()
+    }
+
     /// Makes the next step read the sink's checkpoint again.
     pub const fn reopen(&mut self) {
         self.is_open = false;

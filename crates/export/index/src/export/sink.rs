@@ -17,6 +17,11 @@ pub trait RowSink: Send {
         false
     }
 
+    /// What will stop the export later, unless an operator acts; as of the last [`RowSink::open`].
+    fn warning(&self) -> Option<String> {
+        None
+    }
+
     /// Who has written the checkpoint of any partition.
     fn owner(&mut self, _of: PartitionId) -> Result<Option<Owner>, SinkError> {
         Ok(None)

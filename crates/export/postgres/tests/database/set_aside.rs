@@ -217,6 +217,8 @@ fn released_schema_is_extended_without_a_new_version() {
     let rows = batch([ended(1, 60), ended(2, 70)]);
     commit(writer, FIRST, deleting(Deletion::ProcessInstance(9), rows));
     writer.maintain().unwrap();
+    writer.open().unwrap();
+    assert!(writer.warning().unwrap().contains("GRANT CREATE"));
     let (first, restored) = (checkpoint(FIRST), checkpoint(RESTORED));
     assert_fails(
         writer.commit(Some(&first), &restored, &resync(BRANCH, [])),

@@ -113,9 +113,6 @@ impl Findings {
                     ),
                 );
             }
-            if let Some(failure) = exporters.of(id).failure {
-                self.add(Kind::ExporterFailing, format!("Partition {id}: {failure}"));
-            }
         }
         for (id, index) in local.indexes.get().iter().flat_map(|it| it.all()) {
             if let Some(failure) = index.unresolved_failure() {
@@ -125,6 +122,7 @@ impl Findings {
                 );
             }
         }
+        self.check_exporters(router, exporters);
         self.check_archives(router, config);
         let (clock, observed) = (&local.node.clock, local.observations.lock());
         let own = &observed.own;
@@ -161,6 +159,17 @@ impl Findings {
         }
         for (id, waiting) in &observed.waiting {
             self.check_partition(*id, waiting, config.controls_clock);
+        }
+    }
+
+    fn check_exporters(&mut self, router: &Router, exporters: &Exporters) {
+        for id in router.local.partitions.iter().map(|one| one.id) {
+            if let Some(failure) = exporters.of(id).failure {
+                self.add(Kind::ExporterFailing, format!("Partition {id}: {failure}"));
+            }
+        }
+        if let Some(warning) = exporters.warning() {
+            self.add(Kind::ExporterFailing, warning);
         }
     }
 

@@ -66,6 +66,11 @@ impl Driver {
                 Err("an internal check has failed; see the broker's log".to_owned())
             });
             self.set_failure(round.as_ref().err());
+            let warning = self.replicator.warning().filter(|_| exports(orders));
+            if let (None, Some(warning)) = (self.seen.status.set_warning(warning.clone()), warning)
+            {
+                warn!(exporter = self.seen.id, "{warning}");
+            }
             let pause = round
                 .inspect(|_| backoff.reset())
                 .unwrap_or_else(|_| backoff.advance());
