@@ -138,6 +138,7 @@ fn read_crate(root: &Path, directory: &Path) -> Result<Crate, String> {
         });
     }
     let folder = directory.parent().and_then(Path::file_name);
+    sources.retain(|source| !source.text.starts_with("// This file is @generated"));
     Ok(Crate {
         folder: folder.unwrap_or_default().to_string_lossy().into_owned(),
         name: name.into_owned(),
