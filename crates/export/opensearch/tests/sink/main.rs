@@ -7,7 +7,7 @@ mod contents;
 mod faults;
 mod opensearch;
 mod retention;
-#[path = "../../../exporter/tests/samples/mod.rs"]
+#[path = "../../../exporter/tests/integration/samples/mod.rs"]
 mod samples;
 mod server;
 mod stand_in;

@@ -57,7 +57,7 @@ fn every_package_has_the_notices_of_what_is_linked() {
     ] {
         assert!(section(name).unwrap().contains(text), "{name}: {text}");
     }
-    assert!(notices.ends_with(include_str!("../../../api/console/dist/licenses.txt")));
+    assert!(notices.ends_with(include_str!("../../../../api/console/dist/licenses.txt")));
     for name in ["proptest", "protox", "serde_derive", "skep-engine"] {
         assert!(section(name).is_none(), "{name} is listed");
     }

@@ -1,9 +1,7 @@
 //! Empty attributes, rules that apply only to new models, and models with several problems.
 
-mod support;
-
+use crate::support::{MESSAGES, check, document};
 use skep_bpmn::{newer_than_second_release, parse};
-use support::{MESSAGES, check, document};
 
 const START: &str = "<b:startEvent id='s'/>";
 

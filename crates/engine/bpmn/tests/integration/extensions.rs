@@ -1,10 +1,8 @@
 //! Extensions of newer releases, and attributes without a value.
 
-mod support;
-
+use crate::support::{MESSAGES, check, document};
 use skep_bpmn::model::{ElementKind, TaskEvent};
 use skep_bpmn::{parse, parse_new};
-use support::{MESSAGES, check, document};
 
 /// The first release silently ignored these elements, or accepted them although they never take
 /// effect.
@@ -304,7 +302,7 @@ fn references_to_secrets_stand_where_they_can_be_replaced() {
         ),
         (task(property), "as a text"),
     ] {
-        let found = support::problems("", &process);
+        let found = crate::support::problems("", &process);
         assert!(
             found.len() == 1 && found[0].starts_with("t") && found[0].contains(expected),
             "{found:?}"

@@ -35,7 +35,7 @@ fn search(
     settings: fn(u64, Option<Plant>) -> Settings,
 ) -> &'static str {
     let label = format!("{mode} {} ", plant.name());
-    let mut hints = include_str!("../seeds/plants.txt").lines();
+    let mut hints = include_str!("../../seeds/plants.txt").lines();
     let first = hints.find_map(|line| line.strip_prefix(&label)?.parse().ok());
     let first = first.unwrap_or(1).min(seeds_max);
     for seed in (first..=seeds_max).chain(1..first) {

@@ -2,8 +2,6 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
-mod samples;
-
 use std::collections::BTreeSet;
 
 use serde_json::Value;
@@ -90,7 +88,7 @@ fn json(record: &Record) -> Value {
 #[test]
 fn values_have_the_tenant_of_their_record() {
     let mut with_tenant = 0;
-    for (intent, value) in samples::all() {
+    for (intent, value) in crate::samples::all() {
         // These have tenants in their values.
         if matches!(intent, Intent::JobBatch(_) | Intent::ClusterVariable(_)) {
             continue;
@@ -110,7 +108,7 @@ fn one_record_of_every_value_type_looks_as_it_always_did() {
         env!("CARGO_MANIFEST_DIR"),
         "/../../../testdata/golden/records.jsonl"
     );
-    let lines = samples::all()
+    let lines = crate::samples::all()
         .into_iter()
         .map(|(intent, value)| line(&called(intent, value)) + "\n");
     let text: String = lines.collect();
@@ -172,7 +170,7 @@ const FIXED_IN_TYPE: &[&str] = &[
 
 #[test]
 fn samples_cover_every_value_type_and_field() {
-    let sampled: BTreeSet<ValueType> = samples::all()
+    let sampled: BTreeSet<ValueType> = crate::samples::all()
         .iter()
         .map(|(_, value)| value.value_type())
         .collect();
@@ -187,7 +185,7 @@ fn samples_cover_every_value_type_and_field() {
     }
     let mut written = BTreeSet::new();
     let mut covered: BTreeSet<_> = FIXED_IN_TYPE.iter().map(ToString::to_string).collect();
-    for (intent, value) in samples::all() {
+    for (intent, value) in crate::samples::all() {
         let empty = RecordValue::decode(value.value_type(), &[]).unwrap();
         let (full, empty) = (json(&called(intent, value)), json(&record(intent, empty)));
         let fields = full["value"].as_object().unwrap();
@@ -338,7 +336,7 @@ fn variables_are_json_text_and_documents_are_objects() {
 
 #[test]
 fn internal_fields_are_not_exported() {
-    for (intent, value) in samples::all() {
+    for (intent, value) in crate::samples::all() {
         let text = line(&record(intent, value));
         for internal in [
             "up_to",
@@ -374,7 +372,7 @@ fn entry(records: &[Record]) -> bytes::Bytes {
 #[test]
 fn nothing_of_a_record_shows_in_the_next_of_its_type() {
     let mut records = BatchRecords::default();
-    for (intent, value) in samples::all() {
+    for (intent, value) in crate::samples::all() {
         let actor = Actor {
             kind: ActorKind::User,
             id: "ann".to_owned(),

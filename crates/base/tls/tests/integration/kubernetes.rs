@@ -8,7 +8,7 @@ use skep_tls::{Acceptor, Connector, Identity, Protocol};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-const MANIFEST: &str = include_str!("../../../../deploy/kubernetes/configuration.yaml");
+const MANIFEST: &str = include_str!("../../../../../deploy/kubernetes/configuration.yaml");
 
 /// The brokers' addresses in the manifest.
 fn hosts() -> Vec<&'static str> {

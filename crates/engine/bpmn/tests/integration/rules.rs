@@ -2,10 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod support;
-
+use crate::support::{MESSAGES, check, document, problems};
 use skep_bpmn::parse;
-use support::{MESSAGES, check, document, problems};
 
 /// Checks processes with a start event and the given elements.
 #[track_caller]

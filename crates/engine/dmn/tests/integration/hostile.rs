@@ -2,14 +2,12 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod support;
-
 use std::fs;
 use std::path::Path;
 
+use crate::support::*;
 use skep_dmn::{Dialect, Model, limits};
 use skep_feel::{Environment, Value};
-use support::*;
 
 #[test]
 fn boxes_nest_as_deep_as_xml_may_and_no_deeper() {

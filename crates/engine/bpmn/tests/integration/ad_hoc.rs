@@ -2,12 +2,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-#[allow(dead_code, reason = "each test uses a part")]
-mod support;
-
+use crate::support::{check, document};
 use skep_bpmn::model::{Element, ElementKind, Process};
 use skep_bpmn::parse_new;
-use support::{check, document};
 
 const TASK: &str = "<b:task id='t'/>";
 

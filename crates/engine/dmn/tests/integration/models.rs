@@ -2,10 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod support;
-
+use crate::support::*;
 use skep_dmn::{DecisionLogic, Dialect, Model};
-use support::*;
 
 const OVERLAPPING: [(&str, &str); 3] = [("> 5", "5"), ("> 6", "7"), ("< 0", "1")];
 
@@ -396,7 +394,7 @@ fn invalid_models_are_refused_with_the_element() {
 
 #[test]
 fn early_namespace_of_dmn_1_1_is_read() {
-    let xml = support::definitions(&decision("a", &[], &text("n + 1"))).replace(
+    let xml = crate::support::definitions(&decision("a", &[], &text("n + 1"))).replace(
         "https://www.omg.org/spec/DMN/20191111/MODEL/",
         "http://www.omg.org/spec/DMN/20151101/dmn11.xsd",
     );

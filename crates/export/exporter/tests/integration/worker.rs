@@ -2,18 +2,14 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
-mod past;
-mod support;
-mod tail;
-
 use std::fs;
 use std::io::Write as _;
 use std::sync::Arc;
 
+use crate::support::{Log, NOTHING, Place, export_all};
 use skep_exporter::thread::ExporterThread;
 use skep_exporter::{CommittedLog as _, Feed, Filter, OtherReplica, Phase, Progress, Retained};
 use skep_protocol::{Index, Position, ValueType};
-use support::{Log, NOTHING, Place, export_all};
 
 #[test]
 fn every_record_is_exported_in_order_and_fenced_batches_are_not() {

@@ -1,7 +1,5 @@
 //! Seeds of the simulation with the real consensus: those that once found a bug, and others.
 
-mod support;
-
 use skep_sim::{Settings, run};
 
 fn settings(seed: u64) -> Settings {
@@ -10,12 +8,12 @@ fn settings(seed: u64) -> Settings {
 
 #[test]
 fn seeds_of_clusters_that_once_found_a_bug_find_nothing() {
-    support::known(include_str!("../seeds/known-cluster.txt"), settings);
+    crate::support::known(include_str!("../../seeds/known-cluster.txt"), settings);
 }
 
 #[test]
 fn seeds_of_clusters_find_nothing() {
-    support::many(40, |seed| settings(seed).with_waiters_if(seed % 4 == 0));
+    crate::support::many(40, |seed| settings(seed).with_waiters_if(seed % 4 == 0));
 }
 
 #[test]

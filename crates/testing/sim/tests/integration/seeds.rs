@@ -1,7 +1,5 @@
 //! Seeds that once found a bug, and others.
 
-mod support;
-
 use skep_sim::{Settings, restore_in_place, run};
 
 fn settings(seed: u64) -> Settings {
@@ -10,24 +8,24 @@ fn settings(seed: u64) -> Settings {
 
 #[test]
 fn seeds_that_once_found_a_bug_find_nothing() {
-    support::known(include_str!("../seeds/known.txt"), settings);
+    crate::support::known(include_str!("../../seeds/known.txt"), settings);
 }
 
 #[test]
 fn seeds_find_nothing() {
-    support::many(16, |seed| settings(seed).with_waiters_if(seed % 2 == 0));
+    crate::support::many(16, |seed| settings(seed).with_waiters_if(seed % 2 == 0));
 }
 
 #[test]
 fn seeds_with_tenants_find_nothing() {
-    support::many(4, |seed| {
+    crate::support::many(4, |seed| {
         settings(seed).with_waiters_if(true).with_tenants_if(true)
     });
 }
 
 #[test]
 fn known_seeds_with_newer_processes_find_nothing() {
-    support::known(include_str!("../seeds/known-newer.txt"), |seed| {
+    crate::support::known(include_str!("../../seeds/known-newer.txt"), |seed| {
         settings(seed).with_newer()
     });
 }

@@ -396,7 +396,7 @@ fn allowed_gaps_release_what_the_archive_cannot_confirm() {
 #[test]
 fn a_replay_continues_from_a_file_of_version_1() {
     let (place, log, archive) = written();
-    let golden = include_bytes!("../../../../../testdata/golden/export-replayed-v1.bin");
+    let golden = include_bytes!("../../../../../../testdata/golden/export-replayed-v1.bin");
     std::fs::write(place.directory.path().join("position.replayed"), golden).unwrap();
     let (mut worker, sink) = with_sink(&place, &log, archive, (7, 6, 0));
     let read = worker.status().replay().unwrap();

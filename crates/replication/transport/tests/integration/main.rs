@@ -1,0 +1,4 @@
+//! The tests of the public interface, in one program, so that it is linked once.
+
+mod connections;
+mod tls;
