@@ -48,6 +48,11 @@ pub(crate) struct Hurried(AtomicUsize);
 pub(crate) struct Hurry<'a>(&'a Hurried);
 
 impl Hurried {
+    /// Ends pacing for good when the member stops: openraft does not cancel a read.
+    pub fn close(&self) {
+        std::mem::forget(self.begin());
+    }
+
     pub fn begin(&self) -> Hurry<'_> {
         self.0.fetch_add(1, Ordering::Relaxed);
         Hurry(self)
@@ -117,9 +122,12 @@ impl CatchUp {
 
     /// Waits until so many bytes may be sent.
     async fn wait(&mut self, log: &LogStore, bytes: usize) -> io::Result<()> {
-        let mut turn = None;
+        // A new vote or membership closes this stream. openraft then holds back a compaction, and
+        // all writes behind it, until the read has ended.
+        let stream = || (log.vote(), *log.membership().log_id());
+        let (mut turn, mut opened) = (None, None);
         while bytes > self.allowed() {
-            if self.is_awaited(log)? {
+            if self.is_awaited(log)? || *opened.get_or_insert_with(stream) != stream() {
                 return Ok(());
             }
             tokio::select! {

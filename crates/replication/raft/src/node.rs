@@ -426,6 +426,7 @@ impl RaftNode {
     /// Stops and waits until no more entries are delivered.
     pub async fn shutdown(mut self) -> Result<(), RaftError> {
         self.backlog.close();
+        self.handle.hurried.close();
         self.handle.incoming.give_up();
         self.store.close();
         if let Some(waiting) = self.waiting.take() {
@@ -451,6 +452,7 @@ impl RaftNode {
 impl Drop for RaftNode {
     fn drop(&mut self) {
         self.backlog.close();
+        self.handle.hurried.close();
         self.handle.incoming.give_up();
         self.store.close();
         if let Some(waiting) = self.waiting.take() {

@@ -37,6 +37,8 @@ pub enum Scenario {
     Replacement,
     /// A change is requested as soon as a new cluster listens; odd seeds have three brokers
     FirstChange,
+    /// A promoted standby grows beside spare brokers that start as standbys, and is killed
+    SpareStandbys,
     /// Every kind of change beside a standby; consecutive seeds disturb them differently
     Repair,
     /// Measures idle traffic, and adds a broker; the seeds 0 to 3 have 3, 10, 20 and 30 brokers
@@ -158,7 +160,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::StandbyAfterLoss => vec![Backup, standby, back, Replace([Volume::Empty; 3])],
         Scenario::TwoPromotions => vec![standby, ChangeRoles(RoleChange::PromoteBoth)],
         Scenario::Costs => vec![standby],
-        Scenario::Scaling | Scenario::Replacement | Scenario::Repair => {
+        Scenario::Scaling | Scenario::Replacement | Scenario::SpareStandbys | Scenario::Repair => {
             changes(scenario, standby, seed)
         }
         Scenario::FirstChange | Scenario::Progress | Scenario::Size => Vec::new(),
@@ -187,6 +189,17 @@ fn changes(scenario: Scenario, standby: Operation, seed: u64) -> Vec<Operation> 
             resize(3, 2),
             RestoreInPlace(backup(FIRST)),
             resize(1, 0),
+        ],
+        Scenario::SpareStandbys => vec![
+            standby,
+            ChangeRoles(RoleChange::Switchover),
+            Scale(
+                Change::Resize {
+                    brokers: 3,
+                    added_partitions: 0,
+                },
+                Disturbance::KillFirst,
+            ),
         ],
         Scenario::Replacement => vec![Backup, scale(Change::Excursion)],
         _ => vec![

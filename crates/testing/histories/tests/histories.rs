@@ -74,8 +74,9 @@ fn former_failures_stay_fixed() {
 /// The only broker is killed during a scale-out, and returns beside two spare ones that are standbys.
 #[test]
 fn sole_voter_keeps_its_data_while_it_waits_to_start() {
-    let trace = assert_passes("--seed=808241772 --verbose");
-    assert!(trace.contains(r#"KillOne before {"operation":"BROKER_ADD""#));
+    assert_passes("--seed=808241772");
+    let trace = assert_passes("--scenario=spare-standbys --seed=0 --verbose");
+    assert!(trace.contains(r#"KillFirst before {"operation":"BROKER_ADD""#));
 }
 
 /// The only replica moves to another broker, and the former one is deleted while a backup runs.

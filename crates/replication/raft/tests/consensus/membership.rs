@@ -245,12 +245,12 @@ fn member_that_has_had_a_learner_does_not_resume_its_term() {
     run(async |group| {
         group.restart(0).await;
         group.commits().await;
-        assert_eq!(group.handle(0).metrics().term, 1);
+        assert_eq!(group.handle(0).metrics().term, 2);
         group.attempt(&[0], &[1], 2).await;
         group.reach(&[0], &[]).await;
         group.restart(0).await;
         group.commits().await;
-        assert_eq!(group.handle(0).metrics().term, 2);
+        assert_eq!(group.handle(0).metrics().term, 3);
     });
 }
 

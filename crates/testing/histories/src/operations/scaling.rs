@@ -55,6 +55,8 @@ pub enum Disturbance {
     DeadNewcomer,
     /// The new brokers cannot store replicas at first, and the others must serve without them.
     BrokenDisks,
+    /// Broker 0 is killed before the first step. Only a scenario chooses this.
+    KillFirst,
     /// The standby takes over, if there is one.
     Switchover,
 }
@@ -324,7 +326,10 @@ impl World {
             _ => self.request(request, "")?,
         };
         let steps = plan["plannedChanges"].as_array().map_or(0, Vec::len);
-        let mut due = Some(self.random.random_range(0..steps.max(1)));
+        let mut due = Some(match disturbance {
+            Disturbance::KillFirst => 0,
+            _ => self.random.random_range(0..steps.max(1)),
+        });
         let is_calm = matches!(disturbance, Disturbance::None | Disturbance::Backup)
             && !self.incident.has_injection;
         let (start, mut served) = (Instant::now(), Instant::now());
@@ -458,6 +463,7 @@ impl World {
                 });
             }
             Disturbance::KillOne => Vec::from_iter(running.choose(&mut self.random).copied()),
+            Disturbance::KillFirst => vec![0],
             Disturbance::KillAll => running,
             Disturbance::LoseVolume | Disturbance::DeadNewcomer => {
                 Vec::from_iter(new.last().copied())

@@ -39,8 +39,12 @@ pub async fn wait(network: Arc<Network>, node: usize, group: u32) {
             false => 0,
         };
         if in_vain == LOOKS_IN_VAIN {
+            let member = network.state().endpoints[node]
+                .members
+                .get(&group)
+                .map(|it| it.handle.metrics());
             let detail = format!(
-                "node {node} paces a member of group {group}, although nothing after {now:?} gets committed"
+                "node {node} paces a member of group {group}, although nothing after {now:?} gets committed: {member:?}"
             );
             let found = Violation::new("catch-up", detail);
             return network.mailbox.put(Mail::Found(found));
