@@ -57,7 +57,7 @@ fn await_shown(place: &Place, key: &str, expected: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs camunda-orchestration-sdk, which ./test installs"]
+#[ignore = "needs camunda-orchestration-sdk, which ./test extended installs"]
 fn agent_uses_its_tools_and_a_person_approves() {
     let mut place = Place::without_store(1);
     let port = place.serve_rest();

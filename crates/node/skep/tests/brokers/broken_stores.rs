@@ -108,7 +108,7 @@ const REQUEST_TIMEOUT: &str = "ZEEBE_BROKER_GATEWAY_CLUSTER_REQUESTTIMEOUT";
 const UPLOAD_TIMEOUT: &str = "ZEEBE_BROKER_DATA_BACKUP_UPLOADTIMEOUT";
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn a_hung_upload_ends_by_its_deadline_and_disturbs_nobody() {
     let mut scene = Scene::new(&[(CALL_TIMEOUT, "20s"), (UPLOAD_TIMEOUT, "4s")]);
     scene.proxy.set(Mode::Hang);
@@ -120,7 +120,7 @@ fn a_hung_upload_ends_by_its_deadline_and_disturbs_nobody() {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn a_store_that_answers_500_fails_the_backup_with_the_reason() {
     let mut scene = Scene::new(&[(CALL_TIMEOUT, "2s")]);
     scene
@@ -133,7 +133,7 @@ fn a_store_that_answers_500_fails_the_backup_with_the_reason() {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn backup_completes_when_the_store_returns_in_time() {
     for fault in [
         Mode::Answer(
@@ -155,7 +155,7 @@ fn backup_completes_when_the_store_returns_in_time() {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn a_slow_store_slows_the_backup_down_and_nothing_else() {
     let mut scene = Scene::new(&[(CALL_TIMEOUT, "60s")]);
     let pause = Duration::from_millis(50);
@@ -166,7 +166,7 @@ fn a_slow_store_slows_the_backup_down_and_nothing_else() {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn credentials_refused_at_run_time_fail_the_backup() {
     let mut scene = Scene::new(&[]);
     let port = scene.s3.take().unwrap().port;
@@ -182,7 +182,7 @@ fn credentials_refused_at_run_time_fail_the_backup() {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn a_bucket_that_is_gone_fails_the_backup_with_the_reason() {
     let mut scene = Scene::new(&[]);
     let bucket = scene.root.path().join(BUCKET);
@@ -196,7 +196,7 @@ fn a_bucket_that_is_gone_fails_the_backup_with_the_reason() {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn broker_killed_during_a_backup_completes_or_fails_it_later() {
     for store_comes_back in [true, false] {
         let mut scene = Scene::new(&[(CALL_TIMEOUT, "2s")]);
@@ -226,7 +226,7 @@ fn broker_killed_during_a_backup_completes_or_fails_it_later() {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn backup_left_half_done_by_a_kill_does_not_stay_in_progress() {
     let mut scene = Scene::of(2, &[(CALL_TIMEOUT, "60s")]);
     scene.proxy.set(Mode::HangPut("partition-00002.json"));

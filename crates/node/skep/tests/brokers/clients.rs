@@ -46,7 +46,7 @@ fn client(path: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs zbctl, which ./test installs"]
+#[ignore = "needs zbctl, which ./test extended installs"]
 fn zbctl_goes_on_after_a_restore() {
     goes_on_after_a_restore(|place, phase| {
         let mut command = place.command(&client("zbctl_client"));
@@ -56,7 +56,7 @@ fn zbctl_goes_on_after_a_restore() {
 }
 
 #[test]
-#[ignore = "needs pyzeebe, which ./test installs"]
+#[ignore = "needs pyzeebe, which ./test extended installs"]
 fn pyzeebe_goes_on_after_a_restore() {
     goes_on_after_a_restore(|place, phase| {
         let mut command = place.command(&tool("venv/bin/python"));
@@ -66,7 +66,7 @@ fn pyzeebe_goes_on_after_a_restore() {
 }
 
 #[test]
-#[ignore = "needs zeebe-node, which ./test installs"]
+#[ignore = "needs zeebe-node, which ./test extended installs"]
 fn the_node_client_goes_on_after_a_restore() {
     goes_on_after_a_restore(|place, phase| {
         let mut command = place.command("node");
@@ -79,7 +79,7 @@ fn the_node_client_goes_on_after_a_restore() {
 }
 
 #[test]
-#[ignore = "needs the Java client, which ./test installs"]
+#[ignore = "needs the Java client, which ./test extended installs"]
 fn the_java_client_goes_on_after_a_restore() {
     goes_on_after_a_restore(|place, phase| {
         let classes = tool("java/target/classes");

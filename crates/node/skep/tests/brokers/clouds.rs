@@ -37,7 +37,7 @@ fn backs_up_and_restores(place: &Place) {
 }
 
 #[test]
-#[ignore = "needs an emulator, which ./test installs"]
+#[ignore = "needs an emulator, which ./test extended installs"]
 fn backups_in_google_cloud_storage_are_restored() {
     let root = tempfile::tempdir().unwrap();
     let google = Emulator::of_google(root.path());
@@ -51,7 +51,7 @@ fn backups_in_google_cloud_storage_are_restored() {
 }
 
 #[test]
-#[ignore = "needs an emulator, which ./test installs"]
+#[ignore = "needs an emulator, which ./test extended installs"]
 fn backups_in_azure_are_restored() {
     let root = tempfile::tempdir().unwrap();
     let azure = Emulator::of_azure(root.path());
@@ -67,7 +67,7 @@ fn backups_in_azure_are_restored() {
 }
 
 #[test]
-#[ignore = "needs SeaweedFS, which ./test installs"]
+#[ignore = "needs SeaweedFS, which ./test extended installs"]
 fn backups_in_seaweedfs_are_restored() {
     let root = tempfile::tempdir().unwrap();
     let seaweed = Seaweed::start(root.path());
@@ -84,7 +84,7 @@ fn backups_in_seaweedfs_are_restored() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs emulators and versitygw, which ./test installs"]
+#[ignore = "needs emulators and versitygw, which ./test extended installs"]
 async fn the_stores_of_all_clouds_keep_their_guarantees() {
     let root = tempfile::tempdir().unwrap();
     let [one, two, three] = ["s3", "google", "azure"].map(|name| root.path().join(name));

@@ -6,7 +6,7 @@ use crate::common::{Place, repository, text_of};
 use crate::search_access::with_checks;
 
 #[test]
-#[ignore = "needs Chromium and the libraries of web/, which ./test installs"]
+#[ignore = "needs Chromium and the libraries of web/, which ./test extended installs"]
 fn console_works_in_a_browser() {
     let mut place = Place::new(2);
     place.set("ZEEBE_BROKER_INDEX_HIDDENVARIABLES", "hidden*");
@@ -14,7 +14,7 @@ fn console_works_in_a_browser() {
 }
 
 #[test]
-#[ignore = "needs Chromium and the libraries of web/, which ./test installs"]
+#[ignore = "needs Chromium and the libraries of web/, which ./test extended installs"]
 fn console_offers_only_what_a_role_permits() {
     let mut place = Place::new(2);
     with_checks(&mut place);
@@ -22,7 +22,7 @@ fn console_offers_only_what_a_role_permits() {
 }
 
 #[test]
-#[ignore = "needs Chromium and the libraries of web/, which ./test installs"]
+#[ignore = "needs Chromium and the libraries of web/, which ./test extended installs"]
 fn console_plays_the_starter_project_from_an_empty_broker() {
     run_suite(Place::new(2), "starter");
 }

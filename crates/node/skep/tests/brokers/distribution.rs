@@ -59,7 +59,7 @@ fn await_instances(rest: u16, filter: &Value, count: usize) {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn distribution_restores_a_cluster_from_a_backup_under_load() {
     let root = tempfile::tempdir().unwrap();
     let bin = bin_directory(root.path());

@@ -318,7 +318,7 @@ fn broker_starts_with_the_environment_of_container_mode() {
 }
 
 #[test]
-#[ignore = "needs Camunda Process Test, which ./test installs"]
+#[ignore = "needs Camunda Process Test, which ./test extended installs"]
 fn camunda_process_test_suite_passes() {
     let mut place = Place::without_store(2);
     place.serve_rest();

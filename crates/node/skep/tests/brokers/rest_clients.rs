@@ -78,19 +78,19 @@ fn node(place: &Place, programs: PathBuf, program: &str) -> Command {
 }
 
 #[test]
-#[ignore = "needs camunda-client-java, which ./test installs"]
+#[ignore = "needs camunda-client-java, which ./test extended installs"]
 fn java_client_spends_its_first_day() {
     spends_its_first_day(|place, programs| java(place, programs, "JavaFirstDay"));
 }
 
 #[test]
-#[ignore = "needs camunda-client-java, which ./test installs"]
+#[ignore = "needs camunda-client-java, which ./test extended installs"]
 fn java_client_works_in_two_tenants() {
     works_in_two_tenants(|place, programs| java(place, programs, "JavaTenants"));
 }
 
 #[test]
-#[ignore = "needs the Java client of 8.5, which ./test installs"]
+#[ignore = "needs the Java client of 8.5, which ./test extended installs"]
 fn java_client_of_8_5_works_on_a_user_task() {
     let mut place = Place::without_store(1);
     let port = place.serve_rest();
@@ -124,19 +124,19 @@ fn java_client_of_8_5_works_on_a_user_task() {
 }
 
 #[test]
-#[ignore = "needs camunda-orchestration-sdk, which ./test installs"]
+#[ignore = "needs camunda-orchestration-sdk, which ./test extended installs"]
 fn python_client_spends_its_first_day() {
     spends_its_first_day(|place, programs| python(place, programs, "python_first_day.py"));
 }
 
 #[test]
-#[ignore = "needs camunda-orchestration-sdk, which ./test installs"]
+#[ignore = "needs camunda-orchestration-sdk, which ./test extended installs"]
 fn python_client_works_in_two_tenants() {
     works_in_two_tenants(|place, programs| python(place, programs, "python_tenants.py"));
 }
 
 #[test]
-#[ignore = "needs the Python client of MCP, which ./test installs"]
+#[ignore = "needs the Python client of MCP, which ./test extended installs"]
 fn mcp_client_uses_every_tool_within_its_rights() {
     let mut place = Place::without_store(2);
     crate::search_access::with_checks(&mut place);
@@ -149,25 +149,25 @@ fn mcp_client_uses_every_tool_within_its_rights() {
 }
 
 #[test]
-#[ignore = "needs @camunda8/orchestration-cluster-api, which ./test installs"]
+#[ignore = "needs @camunda8/orchestration-cluster-api, which ./test extended installs"]
 fn typescript_client_spends_its_first_day() {
     spends_its_first_day(|place, programs| node(place, programs, "typescript_first_day.mjs"));
 }
 
 #[test]
-#[ignore = "needs @camunda8/orchestration-cluster-api, which ./test installs"]
+#[ignore = "needs @camunda8/orchestration-cluster-api, which ./test extended installs"]
 fn typescript_client_works_in_two_tenants() {
     works_in_two_tenants(|place, programs| node(place, programs, "typescript_tenants.mjs"));
 }
 
 #[test]
-#[ignore = "needs @camunda8/sdk, which ./test installs"]
+#[ignore = "needs @camunda8/sdk, which ./test extended installs"]
 fn node_sdk_spends_its_first_day_over_rest() {
     spends_its_first_day(|place, programs| node(place, programs, "sdk_first_day.mjs"));
 }
 
 #[test]
-#[ignore = "needs c8ctl, which ./test installs"]
+#[ignore = "needs c8ctl, which ./test extended installs"]
 fn c8ctl_spends_its_first_day() {
     spends_its_first_day(|place, programs| {
         let mut command = node(place, programs, "c8ctl_first_day.mjs");

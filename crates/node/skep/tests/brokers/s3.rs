@@ -17,7 +17,7 @@ fn deploy_and_start(place: &Place, count: u32) {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn a_backup_in_s3_is_taken_verified_restored_and_deleted() {
     let root = tempfile::tempdir().unwrap();
     let s3 = S3::start(root.path());
@@ -43,7 +43,7 @@ fn a_backup_in_s3_is_taken_verified_restored_and_deleted() {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn emptied_manifest_does_not_affect_other_backups() {
     let root = tempfile::tempdir().unwrap();
     let s3 = S3::start(root.path());
@@ -71,7 +71,7 @@ fn emptied_manifest_does_not_affect_other_backups() {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn wrong_credentials_are_found_at_start_and_never_printed() {
     let root = tempfile::tempdir().unwrap();
     let s3 = S3::start(root.path());
@@ -86,7 +86,7 @@ fn wrong_credentials_are_found_at_start_and_never_printed() {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn a_broker_finds_its_credentials_in_the_environment() {
     let root = tempfile::tempdir().unwrap();
     let s3 = S3::start(root.path());
@@ -110,7 +110,7 @@ fn a_broker_finds_its_credentials_in_the_environment() {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn a_bucket_that_is_not_there_is_found_at_start_and_by_restore() {
     let root = tempfile::tempdir().unwrap();
     let s3 = S3::start(root.path());
@@ -124,7 +124,7 @@ fn a_bucket_that_is_not_there_is_found_at_start_and_by_restore() {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn backup_succeeds_again_after_an_outage_of_the_server() {
     let root = tempfile::tempdir().unwrap();
     let s3 = S3::start(root.path());
@@ -160,7 +160,7 @@ fn certificate(directory: &Path, name: &str) -> (PathBuf, PathBuf) {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn backup_over_https_needs_a_trusted_certificate() {
     let root = tempfile::tempdir().unwrap();
     let keys = tempfile::tempdir().unwrap();
@@ -201,7 +201,7 @@ fn backup_over_https_needs_a_trusted_certificate() {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn check_store_finds_a_bucket_without_object_lock() {
     let root = tempfile::tempdir().unwrap();
     let s3 = S3::start(root.path());

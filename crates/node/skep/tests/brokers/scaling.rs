@@ -62,7 +62,7 @@ fn replicas(place: &Place) -> Vec<usize> {
 }
 
 #[test]
-#[ignore = "needs pyzeebe, which ./test installs"]
+#[ignore = "needs pyzeebe, which ./test extended installs"]
 fn released_data_grows_and_shrinks_under_a_client() {
     let mut first = previous::place_of(&repository().join("testdata/previous/d2d9676e.tar.gz"));
     let others = spares(&mut first, 4);

@@ -34,7 +34,7 @@ fn with_tls(certificate: &Path, key: &Path) -> Place {
 }
 
 #[test]
-#[ignore = "needs zbctl, which ./test installs"]
+#[ignore = "needs zbctl, which ./test extended installs"]
 fn zbctl_is_served_over_tls_if_it_trusts_the_certificate() {
     let keys = tempfile::tempdir().unwrap();
     let (ours, key) = certificate(keys.path(), "server");

@@ -54,13 +54,13 @@ fn project_works(language: &str, libraries: Option<(&str, &str)>) {
 }
 
 #[test]
-#[ignore = "needs camunda-orchestration-sdk, which ./test installs"]
+#[ignore = "needs camunda-orchestration-sdk, which ./test extended installs"]
 fn python_project_works() {
     project_works("python", Some((".venv", "workers/python/.venv")));
 }
 
 #[test]
-#[ignore = "needs @camunda8/orchestration-cluster-api, which ./test installs"]
+#[ignore = "needs @camunda8/orchestration-cluster-api, which ./test extended installs"]
 fn typescript_project_works() {
     project_works(
         "typescript",
@@ -69,7 +69,7 @@ fn typescript_project_works() {
 }
 
 #[test]
-#[ignore = "needs camunda-client-java, which ./test installs"]
+#[ignore = "needs camunda-client-java, which ./test extended installs"]
 fn java_project_works() {
     project_works("java", None);
 }

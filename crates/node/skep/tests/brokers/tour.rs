@@ -37,7 +37,7 @@ fn blocks(readme: &str) -> Vec<(Terminal, String)> {
 }
 
 /// A directory that looks like a clone of the repository with everything built.
-fn clone_of_the_repository() -> Place {
+pub fn clone_of_the_repository() -> Place {
     let mut place = Place::without_store(1);
     let root = place.directory.path().to_owned();
     for name in ["run", "examples"] {
@@ -79,7 +79,7 @@ impl Drop for Script {
 }
 
 #[test]
-#[ignore = "needs Chromium and the libraries of web/, which ./test installs"]
+#[ignore = "needs Chromium and the libraries of web/, which ./test extended installs"]
 fn every_broker_of_run_cluster_serves_the_console() {
     let (mut place, first) = clone_for_a_cluster();
     place.set("ZEEBE_BROKER_CLUSTER_ELECTIONTIMEOUT", "5s");
@@ -127,7 +127,7 @@ fn run_keeps_using_the_folders_of_earlier_versions() {
 }
 
 #[test]
-#[ignore = "needs an S3 server, which ./test installs"]
+#[ignore = "needs an S3 server, which ./test extended installs"]
 fn tour_works_on_three_brokers_while_one_is_killed() {
     let (mut place, first) = clone_for_a_cluster();
     let root = place.directory.path().to_owned();
@@ -193,26 +193,15 @@ fn run_standby_keeps_the_roles_across_a_restart() {
     }
 }
 
-#[test]
-fn the_readmes_tour_works() {
-    let readme = std::fs::read_to_string(repository().join("README.md")).unwrap();
-    let blocks = blocks(&readme);
-    assert!(
-        blocks
-            .iter()
-            .filter(|(terminal, _)| *terminal == Terminal::Broker)
-            .count()
-            == 2
-    );
-    assert!(
-        blocks
-            .iter()
-            .filter(|(terminal, _)| *terminal == Terminal::Tour)
-            .count()
-            >= 2
-    );
-    let mut place = clone_of_the_repository();
+/// Runs the tour of a README, and returns the output of the second terminal.
+pub fn follow(readme: &str, mut place: Place) -> String {
     place.serve_rest();
+    let blocks = blocks(&readme.replace("localhost:9600", place.variable("SKEP_MANAGEMENT")));
+    let starts = blocks
+        .iter()
+        .filter(|(terminal, _)| *terminal == Terminal::Broker)
+        .count();
+    assert!(starts == 2 && blocks.len() >= 4);
     let mut broker: Option<Running> = None;
     let mut told = String::new();
     // The second terminal is a single shell, so the variables exported in one block exist in the
@@ -247,13 +236,28 @@ fn the_readmes_tour_works() {
             }
         }
     }
-    // Before and after the loss of the disk, after the cancellation, and after its undo.
-    let rows = told.lines().filter(|line| line.starts_with("order "));
-    let running = Vec::from_iter(rows.filter_map(|row| row.split_whitespace().nth(3)));
-    assert_eq!(running, ["1000", "1000", "0", "1000"], "{told}");
-    assert!(told.contains("Completed 5 jobs of type shipping"), "{told}");
     assert_eq!(
         broker.expect("the tour ends with a broker").signal("INT"),
         Some(0)
+    );
+    told
+}
+
+/// The number of running instances at each `skep processes`.
+pub fn running_in(told: &str) -> Vec<&str> {
+    let rows = told.lines().filter(|line| line.starts_with("order "));
+    rows.filter_map(|row| row.split_whitespace().nth(3))
+        .collect()
+}
+
+#[test]
+fn the_readmes_tour_works() {
+    let readme = std::fs::read_to_string(repository().join("README.md")).unwrap();
+    let told = follow(&readme, clone_of_the_repository());
+    // After the restore, the work, the cancellation and its undo.
+    assert_eq!(running_in(&told), ["1000", "0", "0", "100"], "{told}");
+    assert!(
+        told.contains("Completed 1000 jobs of type shipping"),
+        "{told}"
     );
 }

@@ -140,7 +140,7 @@ fn under_load(
 }
 
 #[test]
-#[ignore = "needs versitygw and an earlier build's program, which ./test installs"]
+#[ignore = "needs versitygw and an earlier build's program, which ./test extended installs"]
 fn upgraded_cluster_is_restored_and_completes_everything() {
     let previous = std::env::var("SKEP_PREVIOUS_PROGRAM").unwrap();
     let root = tempfile::tempdir().unwrap();

@@ -221,25 +221,25 @@ fn runbook_recovers_a_lost_cluster_on_a_new_timeline() {
 }
 
 #[test]
-#[ignore = "needs camunda-client-java, which ./test installs"]
+#[ignore = "needs camunda-client-java, which ./test extended installs"]
 fn java_worker_collects_money() {
     collects_money(&JAVA);
 }
 
 #[test]
-#[ignore = "needs camunda-orchestration-sdk, which ./test installs"]
+#[ignore = "needs camunda-orchestration-sdk, which ./test extended installs"]
 fn python_worker_collects_money() {
     collects_money(&PYTHON);
 }
 
 #[test]
-#[ignore = "needs the Go client, which ./test installs"]
+#[ignore = "needs the Go client, which ./test extended installs"]
 fn go_worker_collects_money() {
     collects_money(&GO);
 }
 
 #[test]
-#[ignore = "needs @camunda8/orchestration-cluster-api, which ./test installs"]
+#[ignore = "needs @camunda8/orchestration-cluster-api, which ./test extended installs"]
 fn node_worker_collects_money() {
     collects_money(&NODE);
 }

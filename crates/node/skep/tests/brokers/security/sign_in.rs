@@ -13,13 +13,13 @@ fn run(script: &str) {
 }
 
 #[test]
-#[ignore = "needs nginx and Node.js, which ./test installs"]
+#[ignore = "needs nginx and Node.js, which ./test extended installs"]
 fn stored_users_sign_in_behind_nginx() {
     run("passwords.mjs");
 }
 
 #[test]
-#[ignore = "needs nginx and oidc-provider, which ./test installs"]
+#[ignore = "needs nginx and oidc-provider, which ./test extended installs"]
 fn recipes_work_with_an_openid_provider_behind_nginx() {
     run("providers.mjs");
 }

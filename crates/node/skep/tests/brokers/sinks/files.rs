@@ -45,7 +45,7 @@ fn timeline_ids(cluster: &Cluster) -> Result<BTreeSet<String>, String> {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn records_wait_until_the_brokers_agree_on_the_timeline() {
     deploy_without_store(Mode::Close, |cluster, proxy| {
         eventually(|| {
@@ -62,7 +62,7 @@ fn records_wait_until_the_brokers_agree_on_the_timeline() {
 }
 
 #[test]
-#[ignore = "needs versitygw, which ./test installs"]
+#[ignore = "needs versitygw, which ./test extended installs"]
 fn store_that_refuses_the_cluster_does_not_stop_the_export() {
     let denied = Mode::Answer("403 Forbidden", "<Error><Code>AccessDenied</Code></Error>");
     deploy_without_store(denied, |cluster, _| {

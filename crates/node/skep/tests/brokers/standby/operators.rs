@@ -68,7 +68,7 @@ fn promotion_needs_a_permission_and_a_confirmation() {
 }
 
 #[test]
-#[ignore = "needs Chromium and the libraries of web/, which ./test installs"]
+#[ignore = "needs Chromium and the libraries of web/, which ./test extended installs"]
 fn console_of_a_standby_is_read_only() {
     let old = primary(1, 1);
     let mut new = standby_of(&old, 1, 1);

@@ -56,7 +56,7 @@ fn in_repository(path: &str) -> String {
 }
 
 #[test]
-#[ignore = "needs HAProxy and pyzeebe, which ./test installs"]
+#[ignore = "needs HAProxy and pyzeebe, which ./test extended installs"]
 fn switchovers_behind_a_proxy_lose_and_double_nothing() {
     let rounds = std::env::var("SKEP_SWITCHOVERS").map_or(3, |it| it.parse().unwrap());
     let east = primary(3, 2);

@@ -27,7 +27,7 @@ fn raise_incident(place: &Place, process: &str) {
 }
 
 #[test]
-#[ignore = "needs Python with standardwebhooks, which ./test installs"]
+#[ignore = "needs Python with standardwebhooks, which ./test extended installs"]
 fn receiver_of_the_webhook_guide_verifies_and_alerts() {
     let port = free_port().to_string();
     let guide = fs::read_to_string(repository().join("docs/guides/webhooks.md")).unwrap();
