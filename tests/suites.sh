@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034
 # The suites of tests that need more than Rust: which tests belong to each, and what it needs of the
-# machine. A test joins a suite by the reason of its #[ignore]. ./test and install-tools read this.
+# machine. A test joins a suite by the reason of its #[ignore]. ./test extended and install-tools read this.
 
 suites="lints disks postgresql opensearch kafka seaweedfs s3 emulators haproxy nginx promtool kubernetes python go node java browser"
 # Exhaustive repetitions of what other tests try at random. The suite `releases` is left to the campaign too.

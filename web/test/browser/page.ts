@@ -104,7 +104,8 @@ export async function isAccessible(page: Page, about?: "colours"): Promise<void>
       help: string;
       nodes: { html: string; failureSummary?: string }[];
     }
-    const { violations } = await axe.run({ runOnly: chosen });
+    // Otherwise axe also describes every node that passes.
+    const { violations } = await axe.run({ runOnly: chosen, resultTypes: ["violations"] });
     return violations.map(
       ({ id, help, nodes }) =>
         `${id}: ${help}\n${nodes

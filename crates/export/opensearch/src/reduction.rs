@@ -77,7 +77,7 @@ pub(crate) fn omit(json: &[u8], paths: &[&str], is_lossy: &mut bool) -> Option<B
 pub(crate) fn reduce(json: &[u8], extent: Extent) -> Vec<u8> {
     let reduction = Reduction {
         field_bytes_max: REDUCED_BYTES_MAX,
-        emptied: &USERS_JSON,
+        emptied: USERS_JSON,
         keeps_value: !matches!(extent, Extent::Header),
     };
     reduction.apply(json)

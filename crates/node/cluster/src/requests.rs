@@ -44,7 +44,7 @@ pub struct Waiting<'a> {
 
 impl Requests {
     /// Creates an empty table.
-    pub fn new() -> Requests {
+    pub(crate) fn new() -> Requests {
         Requests {
             gateway: process_nonce(),
             next: AtomicU64::new(1),

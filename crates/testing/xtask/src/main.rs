@@ -1,6 +1,7 @@
 //! Checks rules of the repository that the compiler does not know. `cargo run --package xtask --
 //! tidy` is part of ./test.
 
+mod builds;
 mod circles;
 mod dependencies;
 mod documents;
@@ -24,8 +25,8 @@ Usage: cargo run --package xtask -- tidy|notices
   tidy    checks the layers of the crates and of the engine's modules, modules that use each other
           in a circle, who may name which library, licences and sources of libraries, what pure
           crates must not use, sizes of files, what the documents claim about tests, their links and
-          the length of their lines, that files are replaced through skep_system::durable, and that
-          every stored or sent code has a feature level
+          the length of their lines, that files are replaced through skep_system::durable, that
+          every stored or sent code has a feature level, and that ./test reuses the build of ./run
   notices prints the third-party notices that ./distribution packs
 
 Exit codes: 0 in order, 1 something is not, 2 wrong arguments.";
@@ -67,6 +68,7 @@ fn tidy() -> ExitCode {
         }
     };
     let mut problems = layers::problems(&repository);
+    problems.extend(builds::problems(&repository));
     problems.extend(modules::problems(&repository));
     problems.extend(circles::problems(&repository));
     problems.extend(purity::problems(&repository));
