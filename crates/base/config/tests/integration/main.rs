@@ -8,7 +8,6 @@ mod global_listeners;
 mod kafka;
 mod keeper;
 mod keys;
-mod layouts;
 mod newer_names;
 mod protection;
 mod reference;

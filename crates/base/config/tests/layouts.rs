@@ -1,5 +1,7 @@
 //! Generated layouts of files and variables, with the results that `tools/spring-oracle` has
 //! recorded from Spring Boot. This is the only test here, since it changes the working directory.
+//!
+//! A program of its own, because it changes the working directory.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
