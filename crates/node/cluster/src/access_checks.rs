@@ -177,16 +177,6 @@ impl AccessChecks {
     /// Why the requests of a node are refused, if they are. Brokers are always served, because they
     /// differ during a rolling restart.
     pub(crate) fn refusal_of(&self, peer: NodeId) -> Option<String> {
-        let authenticates = || {
-            self.peers()
-                .get(&peer)
-                .is_some_and(|it| it & check::AUTHENTICATION != 0)
-        };
-        if peer >= GATEWAY_MIN && self.is_port_exposed() && !authenticates() {
-            return Some(refusal(
-                "authentication, or enable mTLS between the nodes (zeebe.broker.network.security)",
-            ));
-        }
         if self.own & (check::AUTHORIZATIONS | check::TENANTS) == 0 || peer < GATEWAY_MIN {
             return None;
         }

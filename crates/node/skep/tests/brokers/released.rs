@@ -120,7 +120,7 @@ fn unusable_otel_variables_only_cause_a_warning() {
 }
 
 #[test]
-fn single_broker_with_sign_in_guards_its_internal_port() {
+fn single_broker_with_sign_in_reports_its_internal_port() {
     let sign_in = |place: &mut Place, role: &str| {
         place.set(&format!("{role}_SECURITY_AUTHENTICATION_MODE"), "BASIC");
         place.set(
@@ -150,17 +150,12 @@ fn single_broker_with_sign_in_guards_its_internal_port() {
             true => sign_in(&mut front, "ZEEBE_GATEWAY"),
             false => front.set("CAMUNDA_SECURITY_AUTHENTICATION_METHOD", "none"),
         }
-        let mut gateway =
+        let _gateway =
             Running::spawn_until(front.command(SKEP).arg("gateway"), "gateway is running");
         let deploy = ["deploy", order.to_str().unwrap()];
-        let (text, expected) = match authenticates {
-            true => (front.insist(&deploy), "version 1"),
-            false => {
-                gateway.line("Configure authentication on every node");
-                (front.fails(&deploy).1, "Unavailable")
-            }
-        };
-        assert!(text.contains(expected), "{text}");
+        // Both have worked with 0.2.0.
+        let text = front.insist(&deploy);
+        assert!(text.contains("version 1"), "{text}");
     }
 }
 

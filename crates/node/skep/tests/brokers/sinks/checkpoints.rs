@@ -246,7 +246,8 @@ fn exporters_continue_through_an_upgrade_and_a_rollback() {
         (own, "3"),
         (&previous, "3"),
         (own, "4"),
-        (own, "4"),
+        (&previous, "4"),
+        (own, "5"),
     ]) {
         place.set("ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL", level);
         let broker = Running::spawn(place.command(program).arg("broker"));
@@ -260,7 +261,7 @@ fn exporters_continue_through_an_upgrade_and_a_rollback() {
         let has = |name: &str| place.data().join("partitions").join(name).exists();
         assert_eq!(
             [has("1.file.exported"), has("1.file.checkpoint")],
-            [level == "3", level == "4"]
+            [level == "3", level != "3"]
         );
     }
     let records = super::exported_records(&place).into_iter();
