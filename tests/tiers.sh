@@ -16,7 +16,8 @@ first_tier_of() {
     local id selection output
     id=$(sed -n 's/^name = "\(.*\)"/\1/p' "$1" | head -1)::$2
     cd "$(dirname "$1")" || return
-    export CARGO_MANIFEST_DIR=$PWD
+    # As Cargo sets them.
+    export CARGO_MANIFEST_DIR=$PWD CARGO_PKG_NAME=${id%%::*}
     output=$("$3" --list --format=terse) || return
     mapfile -t selection < <(sed -n 's/: test$//p' <<<"$output" | grep -E "${first_tier[$id]:-.}")
     [ ${#selection[@]} -gt 0 ] || return 0
