@@ -84,7 +84,8 @@ fn rollback_works_until_the_level_rises() {
     assert_eq!(rolled_back.stop(), Some(0));
 
     let raised = place.start();
-    assert_eq!(level_of(&place), Some(FeatureLevel::LATEST));
+    // The level rises through the cluster record, after the election.
+    await_latest(&place);
     await_recorded(&place, 1, &created.and(create(&place, 1)));
     raised.kill();
     drop(start_previous(&place, "newer version"));
