@@ -8,8 +8,8 @@
 //! - A failing exporter only delays the compaction of the log; without exporters there is no extra
 //!   work.
 //! - A failing index only lacks what is new; the partition never waits for it.
-//! - A single broker opens no port for other nodes; in a larger cluster, each broker has the
-//!   partitions that the configuration assigns to it.
+//! - A single broker opens a port for other nodes only if its settings or a change expect any.
+//!   Each broker has the partitions that the layout assigns to it.
 //! - A failing backup store never delays processing: uploads run in the background, within a
 //!   deadline.
 
