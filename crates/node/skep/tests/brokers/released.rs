@@ -114,8 +114,8 @@ fn unusable_otel_variables_only_cause_a_warning() {
             &format!("https://127.0.0.1:{}", free_port()),
         );
         place.set(name, value);
-        assert!(place.start().line("no traces are sent").contains(name));
         place.skep(&["backup", "check-store"]);
+        assert!(place.start().line("no traces are sent").contains(name));
     }
 }
 
