@@ -178,7 +178,7 @@ impl Source {
         let of_files = unread.iter().map(|path| {
             format!("{path} is not read: remove it, or add it to SPRING_CONFIG_ADDITIONALLOCATION")
         });
-        let of_foreign = self.foreign.iter().map(|path| format!("{path} is not read, because it has no setting of a broker. To read it, name it with --config"));
+        let of_foreign = self.foreign.iter().map(|path| format!("{path} is not read, because it looks like the file of an application: it has no zeebe.* or camunda.* setting of a broker. To read it, name it with --config"));
         of_keys
             .chain(of_variables)
             .chain(of_files)

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use skep_admin::RequestError;
-use skep_backup::{BackupId, BackupState};
+use skep_backup::{BackupId, BackupState, RetryPolicy, list_scheduled};
+use skep_blob::BlobRef;
 use tokio::time::timeout;
 
 use crate::operations::checkpoints::{Checkpoints, begin_generation, highest_existing};
@@ -180,6 +181,21 @@ pub async fn take_next(node: &dyn BackupNode, time_limit: Duration) -> Result<Ba
 }
 
 impl TakeError {
+    /// The refusal for a client, which must not mistake an automatic backup for its own.
+    pub async fn explained(self, store: &BlobRef, time_limit: Duration) -> RequestError {
+        if let TakeError::Stale { requested, .. } = self
+            && let Ok(Ok(all)) =
+                timeout(time_limit, list_scheduled(&**store, &RetryPolicy::never())).await
+            && all.iter().any(|one| one.backup_id.0 == requested)
+        {
+            return RequestError::Conflict(format!(
+                "{}. Backup {requested} was taken automatically, and lacks the work since then. Use a higher id, or let 'skep backup take' choose one",
+                self.message().trim_end_matches(['.', ' '])
+            ));
+        }
+        self.into()
+    }
+
     /// The error text for the operator.
     pub fn message(&self) -> String {
         match self {

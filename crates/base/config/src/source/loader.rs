@@ -286,8 +286,12 @@ impl Loader<'_> {
                     .flat_map(|one| one.values.keys())
                     .any(|key| is_of_broker(key)),
                 // Such as a template with Maven's @version@. A broken file of a broker is an error.
-                None => text_of(path)
-                    .is_ok_and(|text| !["zeebe", "camunda"].iter().any(|name| text.contains(name))),
+                None => text_of(path).is_ok_and(|text| {
+                    let is_template =
+                        |line: &str| line.contains(": @") && line.trim_end().ends_with('@');
+                    text.lines().any(is_template)
+                        || !["zeebe", "camunda"].iter().any(|name| text.contains(name))
+                }),
             }
     }
 

@@ -103,7 +103,12 @@ impl Service for AdminService {
     async fn take_backup(&self, request: admin::TakeBackup) -> Reply<()> {
         let taken = operations::take(&*self.node, BackupId(request.id), self.store_timeout).await;
         self.node.metrics.kept.note_store_change();
-        Ok(taken?)
+        match (taken, &self.node.store) {
+            (Err(refusal), Some(store)) => {
+                Err(refusal.explained(&store.blobs, self.store_timeout).await)
+            }
+            (taken, _) => Ok(taken?),
+        }
     }
 
     async fn take_next_backup(&self, _: admin::TakeNextBackup) -> Reply<u64> {

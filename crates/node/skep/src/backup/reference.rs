@@ -22,7 +22,8 @@ pub enum BackupReference {
 pub fn backup_id(text: &str) -> Result<BackupId, String> {
     match text.parse::<i64>() {
         Ok(id) if id > 0 => Ok(BackupId(id.unsigned_abs())),
-        _ => Err("a backup id is a whole number from 1 to 9223372036854775807".to_owned()),
+        Ok(0) => Err("0 is the base backup of 'skep dev', which is restored by time with --to; a backup id is a whole number from 1 to 9223372036854775807".to_owned()),
+_ => Err("a backup id is a whole number from 1 to 9223372036854775807".to_owned()),
     }
 }
 

@@ -64,6 +64,19 @@ fn backup_ids_from_1_on_belong_to_the_user() {
 }
 
 #[test]
+fn refusal_says_that_a_base_backup_has_the_id() {
+    let place = project(1);
+    assert_eq!(start(&place).stop(), Some(0));
+    std::fs::remove_dir_all(place.directory.path().join("skep-data/data")).unwrap();
+    let _broker = start(&place);
+    place.insist(&["backup", "wait", "1"]);
+    let (status, body) = place.ask("POST", "/actuator/backups/1", "");
+    assert_eq!(status, 409, "{body}");
+    assert!(body.contains("Backup 1 was taken automatically"), "{body}");
+    back_up(&place, 2);
+}
+
+#[test]
 fn folder_with_only_manual_backups_keeps_its_next_id() {
     let mut place = project(1);
     place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "false");
@@ -97,11 +110,15 @@ fn files_of_the_users_application_are_skipped() {
             "spring.config.import=vault://\nserver.ssl.enabled=true\n",
         ),
         ("application.yml", "info:\n  version: @project.version@\n"),
+        (
+            "application.yml",
+            "camunda:\n  client:\n    mode: saas\nversion: @version@\n",
+        ),
     ] {
         let place = project(1);
         std::fs::write(place.directory.path().join(name), text).unwrap();
         let mut broker = start(&place);
-        assert!(broker.line("has no setting of a broker").contains(name));
+        assert!(broker.line("is not read").contains(name));
         back_up(&place, 1);
         broker.kill();
         lose_data_and_restore(&place, "--backupId=1");
