@@ -1,0 +1,170 @@
+- rule: A deployment records each definition with its version, tag and deployment, and then itself.
+  model: &project
+    loan.bpmn: "p: process versionTag.value=spring\n  start -> lend"
+    fees.dmn: "base: 1\nfee @spring base: base + 1"
+    card.form: '{"id": "card", "versionTag": "spring"}'
+    scan.rpa: '{"id": "scan", "versionTag": "spring"}'
+  steps:
+    - order: [PROCESS CREATED, DECISION_REQUIREMENTS CREATED, DECISION CREATED, FORM CREATED, DEPLOYMENT CREATED]
+    - records:
+        PROCESS CREATED: &first {version: 1, versionTag: spring, deploymentKey: "$deployment:"}
+        DECISION CREATED fee: {<<: *first, decisionRequirementsKey: $drg:fees, decisionName: fee}
+        FORM CREATED card: {<<: *first, resourceName: card.form, duplicate: false}
+        RESOURCE CREATED scan: *first
+        DECISION_REQUIREMENTS CREATED fees: {decisionRequirementsVersion: 1, namespace: "urn:rules"}
+        DEPLOYMENT CREATED: {processesMetadata: [{processDefinitionKey: $definition:p}]}
+
+- rule: A checksum is the MD5 hash of its resource.
+  model: {note.txt: abc}
+  steps:
+    - records: {RESOURCE CREATED: {checksum: kAFQmDzST7DWlj99KOF/cg==}}
+
+- rule: An unchanged deployment creates nothing, and reports the existing versions.
+  model: *project
+  steps:
+    - deploy: *project
+    - count: {DEPLOYMENT CREATED: 2, PROCESS CREATED: 1, DECISION CREATED: 2, FORM CREATED: 1, RESOURCE CREATED: 1}
+    - records:
+        DEPLOYMENT CREATED:
+          processesMetadata: [{duplicate: true, processDefinitionKey: $definition:p}]
+          decisionRequirementsMetadata: [{duplicate: true, decisionRequirementsKey: $drg:fees}]
+          decisionsMetadata: [&same {duplicate: true, version: 1}, *same]
+          formMetadata: [*same]
+          resourceMetadata: [*same]
+
+- rule: One changed resource gives all resources of its deployment a new version, also when it is rolled back.
+  model: *project
+  steps:
+    - deploy: {<<: *project, card.form: '{"id": "card"}'}
+    - deploy: *project
+    - records:
+        PROCESS CREATED: &three [{version: 1}, {version: 2}, {version: 3}]
+        DECISION CREATED fee: *three
+        FORM CREATED: *three
+        RESOURCE CREATED: *three
+
+- rule: A renamed model, decision file or form gets a new version.
+  model:
+    a.bpmn: start
+    a.form: &card '{"id": "card"}'
+    a.dmn: &fees |
+      <definitions id="fees" name="Fees" namespace="n" xmlns="https://www.omg.org/spec/DMN/20191111/MODEL/">
+      <decision id="fee" name="Fee"><literalExpression><text>1</text></literalExpression></decision></definitions>
+  steps:
+    - deploy: {b.bpmn: start}
+    - deploy: {b.form: *card}
+    - deploy: {b.dmn: *fees}
+    - count: {PROCESS CREATED: 2, FORM CREATED: 2, DECISION CREATED: 2}
+
+- rule: A renamed robot script gets a new version.
+  model: {a.rpa: *card}
+  steps:
+    - deploy: {b.rpa: *card}
+    - records: {DEPLOYMENT CREATED: {resourceMetadata: [{version: 2, resourceName: b.rpa}]}}
+
+- rule: Any other file is versioned by its name.
+  model: {terms.md: old}
+  steps:
+    - deploy: {terms.md: old}
+    - deploy: {terms.md: new}
+    - deploy: {rules.json: new}
+    - records:
+        RESOURCE CREATED: [{version: 1}, {resourceId: terms.md, version: 2}, {resourceId: rules.json, version: 1}]
+
+- rule: An XML file is a process if it is BPMN, and else a plain resource.
+  steps:
+    - deploy:
+        loan.xml: <definitions xmlns="http://www.omg.org/spec/BPMN/20100524/MODEL" targetNamespace="n">
+          <process id="p" isExecutable="true"><startEvent id="start"/></process></definitions>
+    - deploy: {shelves.xml: <shelves/>}
+    - count: {PROCESS CREATED: 1, RESOURCE CREATED shelves.xml: 1}
+
+- rule: A decision file is no duplicate if another file has since replaced one of its decisions.
+  model: {fees.dmn: "fee: 1"}
+  steps:
+    - deploy: {sale.dmn: "fee: 0"}
+    - deploy: {fees.dmn: "fee: 1"}
+    - records: {DECISION CREATED: *three}
+
+- rule: A deployment reaches every partition with the same keys.
+  settings: {ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT: 3}
+  model: *project
+  steps:
+    - records:
+        PROCESS CREATED: [&process {key: $definition:p}, *process, *process]
+        DECISION CREATED fee: [&decision {key: $decision:fee}, *decision, *decision]
+        DEPLOYMENT CREATED: [&deployment {key: "$deployment:"}, *deployment, *deployment]
+        COMMAND_DISTRIBUTION DISTRIBUTING: [{partitionId: 2}, {partitionId: 3}]
+    - order: [COMMAND_DISTRIBUTION STARTED, COMMAND_DISTRIBUTION ACKNOWLEDGED, COMMAND_DISTRIBUTION FINISHED]
+    - deploy: *project
+    - count: {PROCESS CREATED: 3}
+
+- rule: Only executable processes are deployed, and what has no behaviour is ignored.
+  model: |
+    p: process
+      <laneSet id="lanes"><lane id="desk"><flowNodeRef>start</flowNodeRef></lane></laneSet>
+      start -> end
+      <dataObject id="book"/>
+      <dataObjectReference id="copy" dataObjectRef="book"/>
+      <dataStoreReference id="shelf"/>
+    q: process
+      start2
+    reader: process isExecutable=false
+      read: serviceTask
+      ask: callActivity calls=missing calledElement.bindingType=deployment
+    <collaboration id="all"><participant id="library" processRef="p"/><participant id="town"/></collaboration>
+    <message id="unused"/>
+    <error id="orphan"/>
+  steps:
+    - create: p
+    - count: {PROCESS CREATED: 2, p COMPLETED: 1}
+
+- rule: One invalid resource or repeated id rejects the whole deployment.
+  steps:
+    - {deploy: {}, status: 400}
+    - {deploy: {a.bpmn: start, b.bpmn: "q: process\n  lend"}, status: 400}
+    - {deploy: {a.bpmn: <broken}, status: 400}
+    - {deploy: "p: process isExecutable=false\n  start", status: 400}
+    - {deploy: {a.bpmn: start, b.bpmn: start -> end}, status: 400}
+    - {deploy: {a.dmn: "fee: 1", b.dmn: "fee: 2"}, status: 400}
+    - {deploy: {a.dmn: *fees, fees.dmn: "fine: 2"}, status: 400}
+    - {deploy: {a.dmn: "fee: 1 +"}, status: 400}
+    - {deploy: {a.form: *card, b.form: *card}, status: 400}
+    - {deploy: {a.form: "{}"}, status: 400}
+    - {deploy: {a.form: '{"id": " "}'}, status: 400}
+    - {deploy: {a.rpa: *card, b.rpa: *card}, status: 400}
+    - {deploy: {a.rpa: "{}"}, status: 400}
+    - {deploy: {a.rpa: '{"id": " "}'}, status: 400}
+    - {deploy: {a.rpa: "{"}, status: 400}
+    - count: {PROCESS CREATED: 0, DEPLOYMENT CREATED: 0}
+
+- rule: What a model binds to its deployment by a constant id must be part of it.
+  steps:
+    - deploy: "start -> a\na: callActivity calls==name calledElement.bindingType=deployment"
+    - {deploy: "start -> a\na: callActivity calls=fine calledElement.bindingType=deployment", status: 400}
+    - {deploy: "start -> a\na: user formDefinition.formId=card formDefinition.bindingType=deployment", status: 400}
+    - deploy: |
+        start -> a
+        a: businessRuleTask
+          <zeebe:calledDecision decisionId="fee" resultVariable="fee" bindingType="deployment"/>
+      status: 400
+
+- rule: The event of a deployment lists no resources.
+  model: start
+  steps:
+    - records: {DEPLOYMENT CREATED: {resources: []}}
+
+- rule: An unchanged deployment is recorded on every partition.
+  settings: {ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT: 3}
+  model: start
+  steps:
+    - deploy: start
+    - count: {DEPLOYMENT CREATED: 6}
+
+- rule: A decision needs a name.
+  steps:
+    - deploy:
+        fees.dmn: |
+          <definitions id="fees" name="Fees" namespace="n" xmlns="https://www.omg.org/spec/DMN/20191111/MODEL/">
+          <decision id="fee"><literalExpression><text>1</text></literalExpression></decision></definitions>
+      status: 400

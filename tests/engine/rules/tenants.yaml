@@ -1,0 +1,139 @@
+- rule: Each tenant has its own versions, and its records name it.
+  settings: &tenants
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_1_USERNAME: wes
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_1_PASSWORD: wes-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_1: wes
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_0_TENANTID: east
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_0_NAME: East
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_0_USERS_0: admin
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_TENANTID: west
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_NAME: West
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_USERS_0: admin
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_USERS_1: wes
+  steps:
+    - &shop
+      deploy: &files
+        shop.bpmn: &sale |
+          start -> and -> rate
+          and -> order
+          and -> sign
+          rate: businessRuleTask calledDecision.decisionId=tax calledDecision.resultVariable=tax
+          order: callActivity calls=child
+          sign: user formDefinition.formId=receipt
+        child.bpmn: "child: process\n  start -> pack"
+        taxes.dmn: "tax: 7"
+        receipt.form: '{"id": "receipt"}'
+      tenantId: east
+    - {deploy: *files, tenantId: west}
+    - &create {create: p, tenantId: east}
+    - {set: p, variables: {tax: 8}}
+    - post: resources/$drg:taxes#1/deletion
+    - post: resources/$form:receipt#1/deletion
+    - records:
+        PROCESS CREATED p: &both [{tenantId: east, version: 1}, {tenantId: west, version: 1}]
+        DECISION CREATED: *both
+        FORM CREATED: *both
+        pack ACTIVATED: &east {tenantId: east}
+        VARIABLE CREATED: *east
+        VARIABLE UPDATED: *east
+        USER_TASK CREATED: {tenantId: east, formKey: $form:receipt#1}
+        DECISION_EVALUATION EVALUATED: {tenantId: east, evaluatedDecisions: [*east]}
+        RESOURCE_DELETION DELETED: [*east, *east]
+
+- rule: Processes, decisions and forms of another tenant are not found.
+  settings: *tenants
+  steps:
+    - *shop
+    - {create: p, tenantId: west, status: 404}
+    - {deploy: *sale, tenantId: west}
+    - {create: p, tenantId: west}
+    - incidents: [rate CALLED_DECISION_ERROR, order CALLED_ELEMENT_ERROR, sign FORM_NOT_FOUND]
+    - records: {INCIDENT CREATED: &west {tenantId: west}}
+    - {migrate: p, to: p#1, map: {rate: rate, order: order, sign: sign}, status: 404}
+    - {post: decision-definitions/evaluation, decisionDefinitionId: tax, tenantId: east, answer: *east}
+    - {post: decision-definitions/evaluation, decisionDefinitionId: tax, tenantId: west, status: 404}
+
+- rule: The keys of a tenant are unknown to those who are not its members.
+  settings: *tenants
+  steps:
+    - *shop
+    - *create
+    - {cancel: p, user: wes, status: 404}
+    - {modify: p, activateInstructions: [{elementId: rate}], user: wes, status: 404}
+    - {migrate: child, to: child, map: {pack: pack}, user: wes, status: 404}
+    - {set: p, variables: {tax: 0}, user: wes, status: 404}
+    - {post: process-instances/$element:p/resumption, user: wes, status: 404}
+    - {post: resources/$definition:p/deletion, user: wes, status: 404}
+    - {modify: p, activateInstructions: [{elementId: rate}]}
+    - cancel: p
+
+- rule: Only a member of all named tenants activates jobs.
+  differs: Zeebe rejects the request as UNAUTHORIZED. The caller is authenticated, so Skep answers 403.
+  settings: *tenants
+  steps:
+    - {activate: pack, tenantIds: [west, east], user: wes, status: 403}
+
+- rule: Broadcast and thrown signals stay in their tenant.
+  settings: *tenants
+  steps:
+    - deploy: &signals |
+        open -> wait -> sell
+        open: start signal=open
+        wait: catch signal=bell
+        closing: boundary on=sell signal=closing
+        closing -> lock -> sweep
+        lock: throw signal=locked
+        night: eventSubProcess
+          locked: start signal=locked
+      tenantId: east
+    - {deploy: *signals, tenantId: west}
+    - {signal: open, tenantId: west}
+    - {signal: open, tenantId: east}
+    - {signal: bell, tenantId: east}
+    - {signal: closing, tenantId: east}
+    - records: {p ACTIVATED: [*west, *east], locked ACTIVATED: [*east], SIGNAL BROADCASTED locked: *east}
+    - active: [p, wait]
+
+- rule: Timers keep their tenant, and a deployment or deletion replaces only the start timers of its own.
+  settings: *tenants
+  steps:
+    - deploy: &timers |
+        daily -> sell
+        daily: start cycle=R/P1D
+        hourly: boundary on=sell cycle=R/PT1H nonInterrupting
+        hourly -> end
+      tenantId: east
+    - {deploy: *timers, tenantId: west}
+    - post: resources/$definition:p/deletion
+    - {deploy: start, tenantId: east}
+    - post: resources/$definition:p/deletion
+    - clock: 1d
+    - clock: 1h
+    - cancel: p
+    - records:
+        TIMER CREATED: [*east, *west, *east, *east, *east, *east]
+        TIMER TRIGGERED: [*east, *east]
+        TIMER CANCELED: [*west, *east, *east]
+        daily COMPLETED: [*east]
+
+- rule: A cluster variable's name is unique only within its tenant.
+  settings: *tenants
+  steps:
+    - {post: cluster-variables/global, name: vat, value: 1}
+    - {post: cluster-variables/tenants/east, name: vat, value: 2}
+    - {post: cluster-variables/tenants/east, name: vat, value: 3, status: 409}
+    - {delete: cluster-variables/tenants/west/vat, status: 404}
+    - {post: cluster-variables/tenants/west, name: vat, value: 3}
+    - delete: cluster-variables/tenants/east/vat
+    - records: {CLUSTER_VARIABLE DELETED: *east}
+
+- rule: A cluster variable of a tenant that does not exist is not found.
+  settings: *tenants
+  steps:
+    - {post: cluster-variables/tenants/south, name: vat, value: 1, status: 404}
