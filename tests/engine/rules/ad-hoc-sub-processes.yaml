@@ -1,0 +1,256 @@
+- rule: Each listed element runs in its own inner instance, and the sub-process completes after the last.
+  model: &trip |
+    start -> trip -> home
+    trip: adHocSubProcess adHoc.activeElementsCollection==plan adHoc.outputCollection=album adHoc.outputElement==photo
+      hike -> shower
+      swim
+      shop
+    late: boundary on=trip duration=P1D
+  steps:
+    - &both {create: p, variables: {plan: [hike, swim]}}
+    - jobs: [hike, swim]
+    - records:
+        trip ACTIVATED: {bpmnElementType: AD_HOC_SUB_PROCESS, bpmnEventType: UNSPECIFIED, flowScopeKey: $element:p}
+        trip#innerInstance ACTIVATED:
+          [&inner {bpmnElementType: AD_HOC_SUB_PROCESS_INNER_INSTANCE, flowScopeKey: $element:trip}, *inner]
+        swim ACTIVATING:
+          {elementInstancePath: [[$element:p, $element:trip, $element:swim@flowScopeKey, $element:swim]]}
+        VARIABLE CREATED album: {value: '[]', scopeKey: $element:trip}
+    - variables: {swim@flowScopeKey: {photo: null}}
+    - {complete: hike, variables: {photo: peak}}
+    - {complete: swim, variables: {photo: lake}}
+    - complete: shower
+    - records: {VARIABLE UPDATED album: [{value: '["lake"]'}, {value: '["lake","peak"]'}]}
+    - variables: {p: {plan: [hike, swim], album: [lake, peak]}}
+    - active: [p, home]
+
+- rule: A sub-process without elements waits, and a boundary event ends it.
+  model: *trip
+  steps:
+    - &none {create: p, variables: {plan: []}}
+    - active: [p, trip]
+    - clock: 1d
+    - order: [trip TERMINATED, late ACTIVATED, p COMPLETED]
+
+- rule: A cancellation ends the inner instances first.
+  model: *trip
+  steps:
+    - *both
+    - cancel: p
+    - order: [trip TERMINATING, trip#innerInstance TERMINATING, hike TERMINATED, trip#innerInstance TERMINATED,
+        trip TERMINATED, p TERMINATED]
+
+- rule: A list with anything but the ids of first elements is an incident.
+  model: *trip
+  steps:
+    - {create: p, variables: {plan: [swim, shower]}}
+    - {create: p, variables: {plan: [1]}}
+    - create: p
+    - incidents: [&bad trip EXTRACT_VALUE_ERROR, *bad, *bad]
+    - jobs: []
+
+- rule: A request activates elements, unless one of them or the sub-process is unknown.
+  model: *trip
+  steps:
+    - *none
+    - {post: &activation element-instances/ad-hoc-activities/$element:trip/activation,
+        elements: [&swim {elementId: swim}, {elementId: fly}], status: 404}
+    - {post: *activation, elements: [{elementId: swim, variables: {laps: 4}}, &hike {elementId: hike}]}
+    - jobs: [swim, hike]
+    - variables: {swim@flowScopeKey: {laps: 4, photo: null}, hike@flowScopeKey: {photo: null}}
+    - records: {AD_HOC_SUB_PROCESS_INSTRUCTION ACTIVATED: [{activateElements: [*swim, *hike]}]}
+    - cancel: p
+    - {post: *activation, elements: [*swim], status: 404}
+
+- rule: A request activates an element as often as it names it.
+  model: *trip
+  steps: [*none, {post: *activation, elements: [*swim, *swim]}, {jobs: [swim, swim]}]
+
+- rule: A false completion condition keeps the sub-process waiting, and a true one cancels the other elements.
+  model: |
+    start -> trip -> home
+    trip: adHocSubProcess adHoc.activeElementsCollection= completionCondition==tired
+      hike -> shower
+      swim
+  steps:
+    - create: p
+    - {post: *activation, elements: [*swim]}
+    - {complete: swim, variables: {tired: false}}
+    - {set: trip, variables: {tired: true}}
+    - active: [p, trip]
+    - {post: *activation, elements: [*swim, *hike]}
+    - complete: swim
+    - order: [hike TERMINATED, trip#innerInstance TERMINATED, trip COMPLETING]
+    - active: [p, home]
+
+- rule: Without cancellation, a true completion condition waits for the other paths.
+  model: |
+    start -> trip -> home
+    trip: adHocSubProcess adHoc.activeElementsCollection==plan completionCondition==true cancelRemainingInstances=false
+      hike -> shower
+      swim
+  steps: [*both, {complete: swim}, {complete: hike}, {complete: shower}, {active: [p, home]}]
+
+- rule: Elements that end together all complete, despite a true completion condition.
+  model: |
+    start -> trip -> home
+    trip: adHocSubProcess adHoc.activeElementsCollection==plan completionCondition==true
+      hike: task
+      swim: task
+  steps: [*both, {count: {trip#innerInstance COMPLETED: 2, home ACTIVATED: 1}}]
+
+- rule: Inputs and start listeners precede the elements, and a completing sub-process refuses requests.
+  model: |
+    start -> trip
+    trip: adHocSubProcess adHoc.activeElementsCollection==plan in:km==1 out:total==km listener:start=s listener:end=e
+      hike: throw out:km==km+9
+      swim: task each==[1,2]
+  steps:
+    - create: p
+    - {complete: s, variables: {plan: [hike, swim]}}
+    - variables: {p: {total: 10}}
+    - {post: *activation, elements: [*swim], status: 409}
+    - complete: e
+    - count: {swim COMPLETED: 3, p COMPLETED: 1}
+
+- rule: Each instance of a multi-instance ad-hoc sub-process has its own elements.
+  model: |
+    start -> trip
+    trip: adHocSubProcess each==plan item=day adHoc.activeElementsCollection==[day]
+      hike
+      swim
+  steps:
+    - *both
+    - {post: *activation, elements: [*hike]}
+    - complete: hike
+    - complete: swim
+    - count: {trip COMPLETED: 1}
+    - complete: hike
+    - active: []
+
+- rule: A local variable describes the first elements and their parameters, without event sub-processes.
+  model: |
+    start -> trip
+    trip: adHocSubProcess job=guide
+      hike -> shower
+      hike: job name=Hike in:a='=[fromAi(toolCall.km, "Length", "number", {minimum: 1}), fromAi(value: toolCall.map)]'
+        <documentation>Up the hill</documentation>
+        <zeebe:properties><zeebe:property name="grade" value="hard"/></zeebe:properties>
+      lost: boundary on=hike error
+      wet: eventSubProcess
+        rain: start signal=rain nonInterrupting
+  steps:
+    - create: p
+    - variables:
+        trip:
+          adHocSubProcessElements:
+            - {elementId: hike, elementName: Hike, documentation: Up the hill, properties: {grade: hard}, parameters: [
+              {name: toolCall.km, description: Length, type: number, schema: {minimum: 1}}, {name: toolCall.map}]}
+
+- rule: An empty property of an element is null in its description.
+  model: |
+    start -> trip
+    trip: adHocSubProcess job=guide
+      hike: job
+        <zeebe:properties><zeebe:property name="a" value=""/><zeebe:property name="b" value=" "/></zeebe:properties>
+  steps:
+    - create: p
+    - {activate: guide, answer: {jobs: [{variables: {adHocSubProcessElements: [{properties: {a: null, b: ' '}}]}}]}}
+
+- rule: A worker gets a job at the beginning, and a new one after each inner instance.
+  model: &guided |
+    start -> trip -> home
+    trip: adHocSubProcess job=guide
+      hike -> shower
+      swim
+  steps:
+    - create: p
+    - {complete: guide, result: {type: adHocSubProcess, activateElements: [*swim, {elementId: fly}]}, status: 404}
+    - &go {complete: guide,
+        result: {type: adHocSubProcess, activateElements: [*hike, {elementId: swim, variables: {laps: 4}}]}}
+    - variables: {swim@flowScopeKey: {laps: 4}, hike@flowScopeKey: {}}
+    - complete: hike
+    - jobs: [shower, swim]
+    - complete: shower
+    - complete: swim
+    - {fail: guide, retries: 0}
+    - incidents: [trip AD_HOC_SUB_PROCESS_NO_RETRIES]
+    - cancel: p
+    - records:
+        JOB * guide: [{intent: CREATED, retries: 3, elementInstanceKey: $element:trip}, {intent: COMPLETED},
+          {intent: CREATED}, {intent: CANCELED}, {intent: CREATED}, {intent: FAILED}, {intent: CANCELED}]
+
+- rule: After a worker's completion, the sub-process waits for its active elements without another job.
+  model: *guided
+  steps:
+    - create: p
+    - *go
+    - complete: swim
+    - {complete: guide, result: &enough {type: adHocSubProcess, isCompletionConditionFulfilled: true}}
+    - complete: hike
+    - complete: shower
+    - jobs: [home]
+
+- rule: A worker can cancel the active elements, and complete the sub-process.
+  model: *guided
+  steps:
+    - create: p
+    - *go
+    - complete: swim
+    - {complete: guide, result: {<<: *enough, isCancelRemainingInstances: true}}
+    - order: [hike TERMINATED, trip COMPLETED]
+
+- rule: A worker can replace the active elements.
+  model: *guided
+  steps:
+    - create: p
+    - *go
+    - complete: swim
+    - {complete: guide, result: {type: adHocSubProcess, isCancelRemainingInstances: true, activateElements: [*swim]}}
+    - active: [p, trip, trip#innerInstance, swim]
+
+- rule: The variables with which a worker completes the sub-process reach the instance.
+  model: *guided
+  steps:
+    - {create: p, variables: {cash: 90}}
+    - {complete: guide, variables: {cash: 40, tan: true}, result: *enough}
+    - variables: {p: {cash: 40, tan: true}}
+
+- rule: A suspended sub-process refuses requests.
+  model: *trip
+  steps: [*none, {post: process-instances/$element:p/suspension}, {post: *activation, elements: [*swim], status: 409}]
+
+- rule: Paths of different inner instances join, also from a boundary event and beside an event sub-process.
+  model: &joined |
+    start -> trip -> regret
+    trip: adHocSubProcess adHoc.activeElementsCollection==plan
+      hike -> xor -> and -> dine
+      swim
+      cold: boundary on=swim error
+      cold -> and
+      hiked: boundary on=hike handler=rest
+      rest: job isForCompensation
+      wet: eventSubProcess
+        rain: start signal=rain nonInterrupting
+    regret: end compensate
+  steps:
+    - *both
+    - complete: hike
+    - signal: rain
+    - {throw: swim, errorCode: x}
+    - complete: dine
+    - complete: rest
+    - order: [wet COMPLETED, and ACTIVATED, trip COMPLETED, rest COMPLETED, p COMPLETED]
+
+- rule: A cancellation ends a sub-process with a waiting join.
+  model: *joined
+  steps: [*both, {complete: hike}, {cancel: p}, {active: []}]
+
+- rule: An element whose work is done contributes its output, even if another fulfils the condition in the same step.
+  model: |
+    start -> trip
+    trip: adHocSubProcess completionCondition==true
+      <zeebe:adHoc activeElementsCollection="=plan" outputCollection="album" outputElement="=photo"/>
+      hike: throw out:photo==1
+      swim: throw out:photo==2
+  steps: [*both, {variables: {p: {plan: [hike, swim], album: [1, 2]}}}]

@@ -1,0 +1,318 @@
+- rule: The listeners of the creation run before those of the model's assignment.
+  model: &intake |
+    start -> triage
+    triage: user assignmentDefinition.assignee=ida taskListener:creating=file taskListener:assigning=page
+  steps:
+    - create: p
+    - {complete: file, result: &deny {type: userTask, denied: true, deniedReason: busy}, status: 400}
+    - {throw: file, errorCode: x, status: 409}
+    - complete: file
+    - {set: triage, variables: {a: 1}, local: true, status: 409}
+    - complete: page
+    - order: [USER_TASK CREATING, JOB COMPLETED file, USER_TASK CREATED, USER_TASK ASSIGNING, JOB COMPLETED page,
+        USER_TASK ASSIGNED]
+    - records:
+        USER_TASK *: [{assignee: ida}, {assignee: '', changedAttributes: []}, {assignee: ida},
+          {assignee: ida, changedAttributes: [assignee]}]
+        JOB CREATED: [{jobKind: TASK_LISTENER, jobListenerEventType: CREATING}, {jobListenerEventType: ASSIGNING}]
+
+- rule: The listener of the model's assignment has the action assign.
+  model: *intake
+  steps:
+    - create: p
+    - complete: file
+    - records: {JOB CREATED page: {customHeaders: {'io.camunda.zeebe:action': assign}}}
+
+- rule: A task is free after the model's assignment is denied.
+  model: *intake
+  steps:
+    - create: p
+    - complete: file
+    - {complete: page, result: *deny}
+    - post: user-tasks/$task:triage/completion
+    - records: {USER_TASK ASSIGNMENT_DENIED: {assignee: ''}, USER_TASK COMPLETED: {assignee: ''}}
+
+- rule: A listener's headers have those of the task, and its attributes that are not empty.
+  model:
+    chart.form: '{"id": "chart", "components": []}'
+    p.bpmn: |
+      start -> triage
+      triage: user header:ward=3 formDefinition.formId=chart taskListener:completing==kind
+        <zeebe:assignmentDefinition assignee="ida" candidateGroups="day, night" candidateUsers="max"/>
+  steps:
+    - {create: p, variables: {kind: audit}}
+    - {patch: user-tasks/$task:triage, changeset: {candidateUsers: [], dueDate: &day '2031-03-01T10:00:07Z'}}
+    - &complete {post: user-tasks/$task:triage/completion, background: true, as: request}
+    - records:
+        JOB CREATED audit:
+          customHeaders:
+            exactly:
+              ward: '3'
+              io.camunda.zeebe:action: complete
+              io.camunda.zeebe:assignee: ida
+              io.camunda.zeebe:candidateGroups: '["day","night"]'
+              io.camunda.zeebe:dueDate: *day
+              io.camunda.zeebe:formKey: $form:chart
+              io.camunda.zeebe:priority: '50'
+              io.camunda.zeebe:userTaskKey: $task:triage
+    - complete: audit
+
+- rule: Listeners see the variables of a completion before they are set, and cannot add any.
+  model: &closing |
+    start -> triage
+    triage: user taskListener:completing=a taskListener:completing=b
+  steps:
+    - {create: p, variables: {bed: 1, pulse: 0}}
+    - &report {post: user-tasks/$task:triage/completion, variables: {pulse: 72, note: null}, action: admit,
+        background: true, as: request}
+    - {activate: a, answer: {jobs: [{variables: {exactly: {bed: 1, pulse: 72, note: null}}}]}}
+    - {complete: a, variables: {x: 1}, status: 400}
+    - complete: a
+    - {activate: b, fetchVariable: [note], answer: {jobs: [{variables: {exactly: {note: null}}}]}}
+    - variables: {p: {bed: 1, pulse: 0}}
+    - {complete: b, result: {type: userTask, denied: false}}
+    - answered: request
+    - records: {USER_TASK COMPLETED: {action: admit, variables: {pulse: 72}}}
+    - variables: {p: {bed: 1, pulse: 72, note: null}}
+
+- rule: A denied completion discards its variables and corrections, and the next one runs all listeners again.
+  model: *closing
+  steps:
+    - create: p
+    - *report
+    - {complete: a, result: {type: userTask, denied: true, corrections: {priority: 1}}, status: 400}
+    - &correct {complete: a, result: {type: userTask, corrections: {assignee: max, candidateUsers: [eve],
+        candidateGroups: [night], dueDate: *day, followUpDate: *day, priority: 90}}}
+    - {complete: b, result: *deny}
+    - {answered: request, status: 409, answer: ~busy}
+    - records:
+        USER_TASK COMPLETION_DENIED: &untouched {assignee: '', candidateUsersList: [], candidateGroupsList: [],
+          dueDate: '', followUpDate: '', priority: 50, changedAttributes: []}
+    - *complete
+    - {activate: a, answer: {jobs: [{variables: {}}]}}
+    - complete: a
+    - complete: b
+    - records: {USER_TASK COMPLETED: *untouched}
+    - variables: {p: {}}
+
+- rule: A correction lists the attributes that it changes, and the final record those that differ from before.
+  model: *closing
+  steps:
+    - create: p
+    - *complete
+    - *correct
+    - {activate: b, answer: {jobs: [{userTask: {assignee: max, priority: 90, candidateGroups: [night]}}]}}
+    - {complete: b, result: {type: userTask, corrections: {assignee: max, dueDate: '', priority: 50}}}
+    - records:
+        USER_TASK CORRECTED: [{action: complete, assignee: max}, {changedAttributes: [dueDate, priority]}]
+        USER_TASK COMPLETED: {assignee: max, dueDate: '', followUpDate: *day,
+          changedAttributes: [assignee, candidateGroupsList, candidateUsersList, followUpDate]}
+
+- rule: A correction that changes nothing has no record.
+  model: *closing
+  steps:
+    - create: p
+    - *complete
+    - {complete: a, result: {type: userTask, corrections: {priority: 50}}}
+    - complete: b
+    - count: {USER_TASK CORRECTED: 0}
+
+- rule: A listener without retries is an incident, after which the change continues.
+  model: *closing
+  steps:
+    - create: p
+    - *report
+    - {fail: a, retries: 1}
+    - complete: a
+    - {fail: b, retries: 0}
+    - incidents: [triage TASK_LISTENER_NO_RETRIES]
+    - {patch: jobs/$job:b, changeset: {retries: 1}}
+    - resolve: triage
+    - complete: b
+    - variables: {p: {pulse: 72, note: null}}
+
+- rule: Claims and removals of the assignee run the assigning listeners, and a denial keeps the assignee.
+  model: &assigning |
+    start -> triage
+    triage: user taskListener:assigning=a taskListener:assigning=b
+  steps:
+    - create: p
+    - &claim {post: user-tasks/$task:triage/assignment, assignee: ida, allowOverride: false, action: take,
+        background: true}
+    - {complete: a, result: {type: userTask, corrections: {priority: 9, assignee: max}}}
+    - records: {JOB CREATED b: {customHeaders: {'io.camunda.zeebe:changedAttributes': '["assignee","priority"]'}}}
+    - complete: b
+    - {delete: user-tasks/$task:triage/assignee, background: true}
+    - {activate: a, answer: {jobs: [{userTask: {action: unassign, assignee: null, changedAttributes: [assignee]}}]}}
+    - {complete: a, result: *deny}
+    - records:
+        USER_TASK ASSIGNED: [{assignee: max, action: take, priority: 9}]
+        USER_TASK ASSIGNMENT_DENIED: {assignee: max, priority: 9}
+    - jobs: []
+
+- rule: A cancellation discards a pending change, with its listener and incident.
+  model: *assigning
+  steps:
+    - create: p
+    - *claim
+    - complete: a
+    - {fail: b, retries: 0}
+    - cancel: p
+    - records: {USER_TASK CANCELING: *untouched, USER_TASK CANCELED: *untouched}
+    - count: {JOB CANCELED b: 1, INCIDENT RESOLVED: 1, p TERMINATED: 1}
+
+- rule: An update takes effect after its listeners, unless one denies it.
+  model: &updating |
+    start -> triage
+    triage: user taskListener:updating=a taskListener:updating=b
+  steps:
+    - create: p
+    - &update {patch: user-tasks/$task:triage, changeset: {priority: 9, candidateUsers: []}, background: true}
+    - {activate: a, answer: {jobs: [{userTask: {priority: 9, changedAttributes: [priority]}}]}}
+    - {complete: a, result: *deny}
+    - *update
+    - complete: a
+    - {complete: b, result: {type: userTask, corrections: {assignee: max}}}
+    - records:
+        USER_TASK UPDATE_DENIED: *untouched
+        USER_TASK UPDATED: [{priority: 9, assignee: max, action: update, changedAttributes: [assignee, priority]}]
+
+- rule: Variables for a task are an update, which its listeners see and can deny.
+  model: *updating
+  steps:
+    - {create: p, variables: {bed: 1, pulse: 0}}
+    - {set: triage, variables: {pulse: 72}, background: true, as: request}
+    - {activate: a, answer: {jobs: [{variables: {bed: 1, pulse: 72}, userTask: {changedAttributes: [variables]}}]}}
+    - {complete: a, result: *deny}
+    - {answered: request, status: 409}
+    - order: [VARIABLE_DOCUMENT UPDATING, USER_TASK UPDATING, USER_TASK UPDATE_DENIED, VARIABLE_DOCUMENT UPDATE_DENIED]
+    - {set: triage, variables: {bed: 2}, background: true}
+    - {complete: a, result: {type: userTask, corrections: {priority: 9}}}
+    - complete: b
+    - records: {USER_TASK UPDATED: {variables: {bed: 2}, changedAttributes: [priority, variables]}}
+    - {set: triage, variables: {bed: 3}, local: true, background: true}
+    - complete: a
+    - complete: b
+    - variables: {p: {bed: 2, pulse: 0}, triage: {bed: 3}}
+
+- rule: Canceling listeners delay a boundary event, and can correct but not deny.
+  model: &leaving |
+    start -> triage
+    triage: user taskListener:canceling=a taskListener:canceling=b
+    gone: boundary on=triage signal=gone
+  steps:
+    - create: p
+    - {signal: gone, variables: {door: 2}}
+    - {complete: a, result: *deny, status: 400}
+    - *correct
+    - complete: b
+    - records: {USER_TASK CANCELED: {assignee: max, priority: 90}}
+    - order: [USER_TASK CANCELING, JOB COMPLETED b, USER_TASK CANCELED, triage TERMINATED, gone COMPLETED]
+    - variables: {p: {door: 2}}
+
+- rule: A listener of a suspended instance cannot be completed.
+  model: *intake
+  steps: [{create: p}, &suspend {post: process-instances/$element:p/suspension}, {complete: file, status: 409}]
+
+- rule: The canceling listeners of a cancelled instance run, time out and are retried despite its suspension.
+  model: *leaving
+  steps:
+    - create: p
+    - *suspend
+    - cancel: p
+    - &offered {activate: a, answer: {jobs: [{type: a}]}}
+    - clock: 2m
+    - *offered
+    - {fail: a, retries: 1, retryBackOff: 5000}
+    - clock: 1m
+    - *offered
+    - {fail: a, retries: 0}
+    - {patch: jobs/$job:a, changeset: {retries: 1}}
+    - resolve: triage
+    - *offered
+    - complete: a
+    - complete: b
+    - active: []
+
+- rule: The canceling listener of an interrupted task is offered during a suspension.
+  model: *leaving
+  steps: [{create: p}, {signal: gone}, *suspend, *offered]
+
+- rule: A global listener needs a new id, a type and valid events, and has defaults for the rest.
+  steps:
+    - {post: global-task-listeners, type: log, eventTypes: [all], status: 400}
+    - {post: global-task-listeners, id: log, eventTypes: [all], status: 400}
+    - {post: global-task-listeners, id: log, type: log, status: 400}
+    - {post: global-task-listeners, id: log, type: log, eventTypes: [end], status: 400}
+    - &log {post: global-task-listeners, id: log, type: log, eventTypes: [creating, canceling]}
+    - {post: global-task-listeners, id: log, type: log, eventTypes: [all], status: 409}
+    - records:
+        GLOBAL_LISTENER CREATED: [{id: log, retries: 3, afterNonGlobal: false, priority: 50, source: API,
+          listenerType: USER_TASK, eventTypes: [creating, canceling]}]
+
+- rule: Global listeners run by priority, before or after those of the model.
+  model: *intake
+  steps:
+    - *log
+    - {post: global-task-listeners, id: z, type: first, eventTypes: [creating], priority: 60, retries: 8}
+    - {post: global-task-listeners, id: a, type: last, eventTypes: [creating], afterNonGlobal: true}
+    - create: p
+    - complete: first
+    - complete: log
+    - complete: file
+    - complete: last
+    - cancel: p
+    - jobs: [log]
+    - complete: log
+    - records: {JOB CREATED first: {retries: 8}}
+    - active: []
+
+- rule: An update of a global listener replaces all its attributes.
+  steps:
+    - {put: global-task-listeners/log, type: log, eventTypes: [all], status: 404}
+    - {post: global-task-listeners, id: log, type: log, eventTypes: [all], retries: 8, afterNonGlobal: true}
+    - {put: global-task-listeners/log, type: log, eventTypes: [updating, end], status: 400}
+    - {put: global-task-listeners/log, type: trace, eventTypes: [updating]}
+    - records: {GLOBAL_LISTENER UPDATED: {type: trace, retries: 3, afterNonGlobal: false, eventTypes: [updating]}}
+    - delete: global-task-listeners/log
+    - {delete: global-task-listeners/log, status: 404}
+
+- rule: A completion lists its variables as a changed attribute.
+  model: *closing
+  steps: [{create: p}, *report, {complete: a}, {complete: b},
+    {records: {USER_TASK COMPLETED: {changedAttributes: [variables]}}}]
+
+- rule: The resolution of a listener's invalid type repeats the listeners before it.
+  model: |
+    start -> triage
+    triage: user taskListener:creating=a taskListener:creating==next
+  steps:
+    - create: p
+    - complete: a
+    - incidents: [triage EXTRACT_VALUE_ERROR]
+    - {set: p, variables: {next: b}}
+    - resolve: triage
+    - jobs: [a]
+
+- rule: A change keeps its values through the incident of a listener's type.
+  model: |
+    start -> triage
+    triage: user taskListener:assigning==x taskListener:updating==y taskListener:canceling==z
+    gone: boundary on=triage signal=gone
+  steps:
+    - create: p
+    - *claim
+    - {set: p, variables: {x: a}}
+    - resolve: triage
+    - {activate: a, answer: {jobs: [{userTask: {assignee: ida, action: take, changedAttributes: [assignee]}}]}}
+    - complete: a
+    - {set: triage, variables: {bed: 3}, local: true, background: true}
+    - {set: p, variables: {y: b}}
+    - resolve: triage
+    - complete: b
+    - variables: {triage: {bed: 3}}
+    - signal: gone
+    - {set: p, variables: {z: c}}
+    - resolve: triage
+    - complete: c
+    - order: [USER_TASK CANCELED, gone COMPLETED]

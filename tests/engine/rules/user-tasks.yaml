@@ -1,0 +1,203 @@
+- rule: A user task has the attributes of its model, and is assigned after its creation.
+  model: &permit |
+    start -> review -> end
+    review: user header:desk=4 priorityDefinition.priority=70 formDefinition.externalReference=permits/new
+      <zeebe:assignmentDefinition assignee="90071992547409931" candidateGroups=" roads , parks" candidateUsers="ida"/>
+      <zeebe:taskSchedule dueDate="2031-03-01T10:00:07+01:00" followUpDate="2031-02-01T10:00+01:00"/>
+  steps:
+    - create: p
+    - records:
+        USER_TASK CREATED: {userTaskKey: $task:review, elementInstanceKey: $element:review, bpmnProcessId: p,
+          processDefinitionKey: $definition:p, processDefinitionVersion: 1, customHeaders: {desk: '4'}, formKey: -1,
+          externalFormReference: permits/new, candidateGroupsList: [roads, parks], candidateUsersList: [ida],
+          dueDate: '2031-03-01T10:00:07+01:00', followUpDate: '2031-02-01T10:00+01:00', priority: 70,
+          creationTimestamp: '$time:2031-01-06T00:00:00Z', rootProcessInstanceKey: $element:p}
+        USER_TASK *:
+          - {intent: CREATING, assignee: &clerk '90071992547409931', changedAttributes: []}
+          - {intent: CREATED, assignee: '', changedAttributes: []}
+          - {intent: ASSIGNING, assignee: *clerk, changedAttributes: [assignee]}
+          - {intent: ASSIGNED, assignee: *clerk, changedAttributes: [assignee]}
+
+- rule: Expressions supply the attributes of both kinds of user task, and empty results set nothing.
+  model: |
+    start -> review
+    start -> stamp
+    review: user taskSchedule.dueDate==due taskSchedule.followUpDate==next formDefinition.externalReference==page
+      <zeebe:assignmentDefinition assignee="=who" candidateGroups="=teams" candidateUsers="=teams"/>
+    stamp: userTask taskSchedule.dueDate==due taskSchedule.followUpDate==next
+      <zeebe:assignmentDefinition assignee="=who" candidateGroups="=teams" candidateUsers="ida, max"/>
+  steps:
+    - {create: p, variables: {who: ida, teams: [roads], due: &day '2031-03-01T10:00:07Z', next: *day, page: a}}
+    - records:
+        USER_TASK ASSIGNED: {assignee: ida, candidateGroupsList: [roads], candidateUsersList: [roads], dueDate: *day,
+          followUpDate: *day, externalFormReference: a, priority: 50}
+        JOB CREATED:
+          type: io.camunda.zeebe:userTask
+          retries: 1
+          customHeaders:
+            exactly:
+              <<: &candidates
+                io.camunda.zeebe:candidateGroups: '["roads"]'
+                io.camunda.zeebe:candidateUsers: '["ida","max"]'
+              io.camunda.zeebe:assignee: ida
+              io.camunda.zeebe:dueDate: *day
+              io.camunda.zeebe:followUpDate: *day
+    - {create: p, variables: {who: '', teams: [roads], due: '', next: null, page: a}}
+    - records:
+        USER_TASK *: {intent: CREATED, assignee: '', dueDate: '', followUpDate: ''}
+        JOB CREATED: {customHeaders: {exactly: *candidates}}
+
+- rule: Empty attributes and a blank assignee count as absent, and a job has the key of an embedded form.
+  model: |
+    start -> stamp
+    <zeebe:userTaskForm id="sheet">{}</zeebe:userTaskForm>
+    stamp: userTask header:desk=4 formDefinition.formKey=camunda-forms:bpmn:sheet in:a==1 out:b==a
+      <zeebe:assignmentDefinition assignee=" " candidateGroups="" candidateUsers=""/>
+      <zeebe:taskSchedule dueDate="" followUpDate=""/>
+  steps:
+    - create: p
+    - records:
+        JOB CREATED: {customHeaders: {exactly: {desk: '4', 'io.camunda.zeebe:formKey': 'camunda-forms:bpmn:sheet'}}}
+    - complete: stamp
+    - variables: {p: {b: 1}}
+
+- rule: A task with an external form ignores an embedded one.
+  model: |
+    start -> review
+    review: user formDefinition.formKey=sheet formDefinition.externalReference=page
+  steps: [{create: p}, {records: {USER_TASK CREATED: {formKey: -1, externalFormReference: page}}}]
+
+- rule: A missing form is an incident, which ends with a cancellation or after the form's deployment.
+  model: |
+    start -> review
+    start -> stamp
+    review: user formDefinition.formId=sheet
+    stamp: userTask formDefinition.formId=sheet
+  steps:
+    - create: p
+    - cancel: p
+    - create: p
+    - incidents: [review FORM_NOT_FOUND, stamp FORM_NOT_FOUND]
+    - deploy: {sheet.form: '{"id": "sheet", "components": []}'}
+    - resolve: review
+    - resolve: stamp
+    - records:
+        USER_TASK CREATED: [{formKey: $form:sheet}]
+        JOB CREATED: [{customHeaders: {'io.camunda.zeebe:formKey': $form:sheet}}]
+
+- rule: An assignment replaces the assignee, and a claim succeeds only for a free task or its assignee.
+  model: &plain |
+    start -> review -> end
+    review: user
+  steps:
+    - create: p
+    - &claim {post: user-tasks/$task:review/assignment, assignee: ida, allowOverride: false}
+    - {post: user-tasks/$task:review/assignment, assignee: ida, allowOverride: false, action: insist}
+    - &rival {post: user-tasks/$task:review/assignment, assignee: max, allowOverride: false, status: 409}
+    - {post: user-tasks/$task:review/assignment, assignee: max}
+    - delete: user-tasks/$task:review/assignee
+    - records:
+        USER_TASK ASSIGNED: [{assignee: ida}, {action: insist}, {assignee: max, action: assign},
+          {assignee: '', action: unassign}]
+
+- rule: The rejection of a claim names the root instance of the task.
+  model: *plain
+  steps: [{create: p}, *claim, *rival, {records: {'!USER_TASK CLAIM': {rootProcessInstanceKey: $element:p}}}]
+
+- rule: An update changes the given attributes, and lists those whose values differ.
+  model: *permit
+  steps:
+    - create: p
+    - {patch: user-tasks/$task:review, changeset: {candidateGroups: [water], candidateUsers: [ida], priority: 70}}
+    - {patch: user-tasks/$task:review, action: nudge}
+    - {patch: user-tasks/$task:review, changeset: {candidateUsers: [], dueDate: '', followUpDate: '', priority: 5}}
+    - records:
+        USER_TASK UPDATING: &updates
+          - {action: update, changedAttributes: [candidateGroupsList], dueDate: '2031-03-01T10:00:07+01:00'}
+          - {action: nudge, changedAttributes: [], candidateGroupsList: [water]}
+          - {changedAttributes: [candidateUsersList, dueDate, followUpDate, priority], candidateUsersList: [],
+            dueDate: '', followUpDate: '', priority: 5, assignee: *clerk}
+        USER_TASK UPDATED: *updates
+
+- rule: A completion has an action and variables, and afterwards the task is unknown.
+  model: *plain
+  steps:
+    - create: p
+    - {post: user-tasks/$task:review/completion, variables: 3, status: 400}
+    - {post: user-tasks/$task:review/completion, variables: null}
+    - create: p
+    - {post: user-tasks/$task:review/completion, variables: {granted: true}, action: grant}
+    - records:
+        USER_TASK COMPLETING: &ends [{action: complete, variables: {}}, {action: grant, variables: {granted: true}}]
+        USER_TASK COMPLETED: *ends
+    - order: [USER_TASK COMPLETED, review COMPLETING, review COMPLETED, p COMPLETED]
+    - {post: user-tasks/$task:review/completion, status: 404}
+    - {post: user-tasks/$task:review/assignment, assignee: ida, status: 404}
+    - {post: user-tasks/$task:review/assignment, assignee: ida, allowOverride: false, status: 404}
+    - {patch: user-tasks/$task:review, action: nudge, status: 404}
+
+- rule: The task of a suspended instance refuses all changes, but is cancelled with it.
+  model: *plain
+  steps:
+    - create: p
+    - post: process-instances/$element:p/suspension
+    - {post: user-tasks/$task:review/completion, status: 409}
+    - {post: user-tasks/$task:review/assignment, assignee: ida, status: 409}
+    - *rival
+    - {patch: user-tasks/$task:review, action: nudge, status: 409}
+    - cancel: p
+    - order: [USER_TASK CANCELING, USER_TASK CANCELED, p TERMINATED]
+
+- rule: A claim begins with a record of its own kind.
+  model: *plain
+  steps: [{create: p}, *claim, {order: [USER_TASK CLAIMING, USER_TASK ASSIGNED]}]
+
+- rule: Records of the request enclose a change.
+  model: *plain
+  steps: [{create: p}, *claim, {order: [ASYNC_REQUEST RECEIVED, USER_TASK ASSIGNED, ASYNC_REQUEST PROCESSED]}]
+
+- rule: Elements and tasks have the tenant of their process, and the task is unknown to the users of others.
+  settings: &tenants
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+  steps:
+    - &town {post: tenants, tenantId: town, name: Town}
+    - put: tenants/town/users/admin
+    - &ida {post: users, username: ida, password: ida-password, name: Ida, email: ida@example.org}
+    - put: roles/admin/users/ida
+    - {deploy: *plain, tenantId: town}
+    - &create {create: p, tenantId: town}
+    - {post: user-tasks/$task:review/assignment, assignee: ida, user: ida, status: 404}
+    - {patch: user-tasks/$task:review, action: nudge, user: ida, status: 404}
+    - {post: user-tasks/$task:review/completion, user: ida, status: 404}
+    - post: user-tasks/$task:review/completion
+    - records: {USER_TASK COMPLETED: {tenantId: town}, review COMPLETED: {tenantId: town}}
+
+- rule: A claim needs a permission for the task, for its candidates or for its process.
+  settings: *tenants
+  steps:
+    - *town
+    - *ida
+    - put: tenants/town/users/admin
+    - put: tenants/town/users/ida
+    - {deploy: *plain, tenantId: town}
+    - *create
+    - {post: authorizations, ownerType: USER, ownerId: ida, resourceType: USER_TASK, permissionTypes: [CLAIM],
+        resourcePropertyName: candidateUsers}
+    - &refused {post: user-tasks/$task:review/assignment, assignee: ida, allowOverride: false, user: ida, status: 403}
+    - {patch: user-tasks/$task:review, changeset: {candidateUsers: [max, ida]}}
+    - &allowed {post: user-tasks/$task:review/assignment, assignee: ida, allowOverride: false, user: ida}
+    - *create
+    - {post: authorizations, ownerType: USER, ownerId: ida, resourceType: USER_TASK, permissionTypes: [UPDATE],
+        resourceId: $task:review}
+    - *allowed
+    - *create
+    - *refused
+    - {post: authorizations, ownerType: USER, ownerId: ida, resourceType: PROCESS_DEFINITION, resourceId: p,
+        permissionTypes: [CLAIM_USER_TASK]}
+    - *allowed
+    - {post: user-tasks/$task:review/completion, user: ida, status: 403}
