@@ -47,12 +47,12 @@
         USER_TASK *: {intent: CREATED, assignee: '', dueDate: '', followUpDate: ''}
         JOB CREATED: {customHeaders: {exactly: *candidates}}
 
-- rule: Empty attributes and a blank assignee count as absent, and a job has the key of an embedded form.
+- rule: Empty attributes count as absent, and a job has the key of an embedded form.
   model: |
     start -> stamp
     <zeebe:userTaskForm id="sheet">{}</zeebe:userTaskForm>
     stamp: userTask header:desk=4 formDefinition.formKey=camunda-forms:bpmn:sheet in:a==1 out:b==a
-      <zeebe:assignmentDefinition assignee=" " candidateGroups="" candidateUsers=""/>
+      <zeebe:assignmentDefinition assignee="" candidateGroups="" candidateUsers=""/>
       <zeebe:taskSchedule dueDate="" followUpDate=""/>
   steps:
     - create: p
@@ -201,3 +201,9 @@
         permissionTypes: [CLAIM_USER_TASK]}
     - *allowed
     - {post: user-tasks/$task:review/completion, user: ida, status: 403}
+
+- rule: A blank assignee counts as absent.
+  model: |
+    start -> stamp
+    stamp: userTask assignmentDefinition.assignee=' '
+  steps: [{create: p}, {records: {JOB CREATED: {customHeaders: {}}}}]
