@@ -91,6 +91,12 @@ pub struct ActivatedJob {
     pub priority: i32,
     #[prost(string, optional, tag = "21")]
     pub job_lease_token: ::core::option::Option<::prost::alloc::string::String>,
+    /// The business id of its process instance; empty if there is none.
+    #[prost(string, tag = "20")]
+    pub business_id: ::prost::alloc::string::String,
+    /// Always "default".
+    #[prost(string, tag = "22")]
+    pub physical_tenant_id: ::prost::alloc::string::String,
 }
 /// Nested message and enum types in `ActivatedJob`.
 pub mod activated_job {
@@ -157,6 +163,8 @@ pub mod activated_job {
         Start = 5,
         Unspecified = 6,
         Updating = 7,
+        BeforeAll = 8,
+        Cancel = 9,
     }
     impl ListenerEventType {
         /// String value of the enum field names used in the ProtoBuf definition.
@@ -173,6 +181,8 @@ pub mod activated_job {
                 Self::Start => "START",
                 Self::Unspecified => "UNSPECIFIED",
                 Self::Updating => "UPDATING",
+                Self::BeforeAll => "BEFORE_ALL",
+                Self::Cancel => "CANCEL",
             }
         }
         /// Creates an enum from field names used in the ProtoBuf definition.
@@ -186,6 +196,8 @@ pub mod activated_job {
                 "START" => Some(Self::Start),
                 "UNSPECIFIED" => Some(Self::Unspecified),
                 "UPDATING" => Some(Self::Updating),
+                "BEFORE_ALL" => Some(Self::BeforeAll),
+                "CANCEL" => Some(Self::Cancel),
                 _ => None,
             }
         }
@@ -224,6 +236,9 @@ pub struct CompleteJobRequest {
     pub result: ::core::option::Option<JobResult>,
     #[prost(string, optional, tag = "4")]
     pub job_lease_token: ::core::option::Option<::prost::alloc::string::String>,
+    /// A business id for the process instance, which must have none.
+    #[prost(string, optional, tag = "5")]
+    pub business_id: ::core::option::Option<::prost::alloc::string::String>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CompleteJobResponse {}
@@ -728,6 +743,9 @@ pub struct DeleteResourceResponse {
     /// The key of the request.
     #[prost(string, tag = "1")]
     pub resource_key: ::prost::alloc::string::String,
+    /// Never set: the history is deleted later, after the last instance has ended.
+    #[prost(message, optional, tag = "2")]
+    pub batch_operation: ::core::option::Option<BatchOperationCreatedResult>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PublishMessageRequest {
@@ -744,6 +762,9 @@ pub struct PublishMessageRequest {
     pub variables: ::prost::alloc::string::String,
     #[prost(string, tag = "6")]
     pub tenant_id: ::prost::alloc::string::String,
+    /// Only an instance with this business id receives the message; one that it starts gets the id.
+    #[prost(string, optional, tag = "7")]
+    pub business_id: ::core::option::Option<::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PublishMessageResponse {
@@ -900,6 +921,9 @@ pub struct TopologyResponse {
     pub replication_factor: i32,
     #[prost(string, tag = "5")]
     pub gateway_version: ::prost::alloc::string::String,
+    /// Empty, as in the REST API.
+    #[prost(string, tag = "6")]
+    pub cluster_id: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct BrokerInfo {
@@ -914,6 +938,12 @@ pub struct BrokerInfo {
     pub partitions: ::prost::alloc::vec::Vec<Partition>,
     #[prost(string, tag = "5")]
     pub version: ::prost::alloc::string::String,
+    /// The node id as text.
+    #[prost(string, tag = "6")]
+    pub broker_id: ::prost::alloc::string::String,
+    /// Empty, since node ids are unique across zones.
+    #[prost(string, tag = "7")]
+    pub zone: ::prost::alloc::string::String,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Partition {
@@ -1000,6 +1030,82 @@ pub mod partition {
                 "HEALTHY" => Some(Self::Healthy),
                 "UNHEALTHY" => Some(Self::Unhealthy),
                 "DEAD" => Some(Self::Dead),
+                _ => None,
+            }
+        }
+    }
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BatchOperationCreatedResult {
+    #[prost(string, tag = "1")]
+    pub batch_operation_key: ::prost::alloc::string::String,
+    #[prost(
+        enumeration = "batch_operation_created_result::BatchOperationTypeEnum",
+        tag = "2"
+    )]
+    pub batch_operation_type: i32,
+}
+/// Nested message and enum types in `BatchOperationCreatedResult`.
+pub mod batch_operation_created_result {
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
+    #[repr(i32)]
+    pub enum BatchOperationTypeEnum {
+        AddVariable = 0,
+        CancelProcessInstance = 1,
+        DeleteDecisionDefinition = 2,
+        DeleteProcessDefinition = 3,
+        DeleteProcessInstance = 4,
+        MigrateProcessInstance = 5,
+        ModifyProcessInstance = 6,
+        ResolveIncident = 7,
+        UpdateVariable = 8,
+        DeleteDecisionInstance = 9,
+        UpdateJob = 10,
+    }
+    impl BatchOperationTypeEnum {
+        /// String value of the enum field names used in the ProtoBuf definition.
+        ///
+        /// The values are not transformed in any way and thus are considered stable
+        /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+        pub fn as_str_name(&self) -> &'static str {
+            match self {
+                Self::AddVariable => "ADD_VARIABLE",
+                Self::CancelProcessInstance => "CANCEL_PROCESS_INSTANCE",
+                Self::DeleteDecisionDefinition => "DELETE_DECISION_DEFINITION",
+                Self::DeleteProcessDefinition => "DELETE_PROCESS_DEFINITION",
+                Self::DeleteProcessInstance => "DELETE_PROCESS_INSTANCE",
+                Self::MigrateProcessInstance => "MIGRATE_PROCESS_INSTANCE",
+                Self::ModifyProcessInstance => "MODIFY_PROCESS_INSTANCE",
+                Self::ResolveIncident => "RESOLVE_INCIDENT",
+                Self::UpdateVariable => "UPDATE_VARIABLE",
+                Self::DeleteDecisionInstance => "DELETE_DECISION_INSTANCE",
+                Self::UpdateJob => "UPDATE_JOB",
+            }
+        }
+        /// Creates an enum from field names used in the ProtoBuf definition.
+        pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+            match value {
+                "ADD_VARIABLE" => Some(Self::AddVariable),
+                "CANCEL_PROCESS_INSTANCE" => Some(Self::CancelProcessInstance),
+                "DELETE_DECISION_DEFINITION" => Some(Self::DeleteDecisionDefinition),
+                "DELETE_PROCESS_DEFINITION" => Some(Self::DeleteProcessDefinition),
+                "DELETE_PROCESS_INSTANCE" => Some(Self::DeleteProcessInstance),
+                "MIGRATE_PROCESS_INSTANCE" => Some(Self::MigrateProcessInstance),
+                "MODIFY_PROCESS_INSTANCE" => Some(Self::ModifyProcessInstance),
+                "RESOLVE_INCIDENT" => Some(Self::ResolveIncident),
+                "UPDATE_VARIABLE" => Some(Self::UpdateVariable),
+                "DELETE_DECISION_INSTANCE" => Some(Self::DeleteDecisionInstance),
+                "UPDATE_JOB" => Some(Self::UpdateJob),
                 _ => None,
             }
         }

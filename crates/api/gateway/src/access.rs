@@ -21,7 +21,7 @@ use skep_identity::{Checks, Directory};
 use tokio::time::timeout;
 
 use self::cache::RightsCache;
-pub use self::caller::Caller;
+pub use self::caller::{Caller, McpTool};
 pub use self::gate::ProtectionGate;
 pub use self::rule::Rule;
 pub use self::tenant_limits::TenantLimits;

@@ -11,6 +11,7 @@ use skep_protocol::Tenant;
 use skep_system::histogram::{Bounds, Histogram, Seen};
 use tonic::Code;
 
+use crate::job_streams::StreamListing;
 use crate::limits::RATE_LIMITED_TENANTS_MAX;
 use crate::pollers::Pollers;
 use crate::rest::routes::Route;
@@ -60,6 +61,8 @@ pub struct CallStats {
     pub skipped: SkippedWorkers,
     /// The workers that ask for jobs.
     pub pollers: Pollers,
+    /// The open job streams.
+    pub streams: StreamListing,
 }
 
 /// The requests to one route, by status.
@@ -73,6 +76,7 @@ impl Default for CallStats {
             rate_limited: Mutex::default(),
             skipped: SkippedWorkers::default(),
             pollers: Pollers::default(),
+            streams: StreamListing::default(),
         }
     }
 }

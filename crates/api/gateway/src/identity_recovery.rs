@@ -99,6 +99,7 @@ impl IdentityRecovery {
             let actor = Actor {
                 kind: ActorKind::Client,
                 id: RECOVERY_ACTOR.to_owned(),
+                tool: None,
             };
             let applied = feed.apply(
                 intent,

@@ -8,7 +8,10 @@
 //!   left are returned.
 //! - A client does not get a job that it still holds.
 
+mod listing;
 mod window;
+
+pub use listing::StreamListing;
 
 use std::collections::{HashMap, VecDeque};
 use std::hash::BuildHasher;

@@ -38,6 +38,8 @@ pub enum Endpoint {
     Loggers,
     /// The partitions' clock.
     Clock,
+    /// Open job streams.
+    JobStreams,
 }
 
 impl Endpoint {
@@ -48,7 +50,7 @@ impl Endpoint {
     }
 
     /// All of them.
-    pub const ALL: [Endpoint; 10] = [
+    pub const ALL: [Endpoint; 11] = [
         Endpoint::Backups,
         Endpoint::Health,
         Endpoint::Prometheus,
@@ -59,6 +61,7 @@ impl Endpoint {
         Endpoint::Cluster,
         Endpoint::Loggers,
         Endpoint::Clock,
+        Endpoint::JobStreams,
     ];
 
     /// The name by which `management.endpoints.web.exposure` knows it.
@@ -74,6 +77,7 @@ impl Endpoint {
             Endpoint::Cluster => "cluster",
             Endpoint::Loggers => "loggers",
             Endpoint::Clock => "clock",
+            Endpoint::JobStreams => "jobstreams",
         }
     }
 }

@@ -17,6 +17,11 @@ pub trait Node: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// The job streams that are open at its gateway.
+    fn job_streams(&self) -> Vec<serde_json::Value> {
+        Vec::new()
+    }
+
     /// Metrics in Prometheus' text format.
     fn metrics(&self) -> String;
 }

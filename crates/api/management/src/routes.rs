@@ -156,6 +156,13 @@ fn of_process(exposure: &Exposure, node: Arc<dyn Node>, loggers: Arc<dyn Loggers
     let metrics: MetricsNow =
         Arc::new(move || health::condition_metric(&about.conditions()) + &about.metrics());
     let mut router = Router::new();
+    if exposure.has(Endpoint::JobStreams) {
+        let node = Arc::clone(&node);
+        let list = axum::routing::get(async move || axum::Json(node.job_streams()));
+        router = router.merge(limited(
+            Router::new().route("/actuator/jobstreams/remote", list),
+        ));
+    }
     if exposure.has(Endpoint::Health) {
         router = router.merge(health::routes(&health, node)).merge(active);
     }

@@ -107,7 +107,11 @@ impl RestorationClient {
             } else {
                 ActorKind::Client
             };
-            Arc::new(Actor { kind, id })
+            Arc::new(Actor {
+                kind,
+                id,
+                tool: None,
+            })
         });
         let (gateway, _) = Gateway::new(GatewayConfig::default(), Arc::clone(&brokers));
         RestorationClient {

@@ -38,6 +38,8 @@ pub struct BrokerConfig {
     pub boundary_keys_in_activity_scope: bool,
     /// Whether the record JOB COMPLETED has the variables of the worker.
     pub variables_in_job_completed: bool,
+    /// Whether the name of a candidate group is replaced by the group's id.
+    pub resolves_group_names: bool,
     /// Steps after which the evaluation of an expression or decision fails.
     pub expression_steps_max: u64,
     /// Whether the active instances of a process must have different business ids.
@@ -180,6 +182,8 @@ impl BrokerConfig {
                 .boolean("camunda.processing.evaluateBoundaryEventCorrelationKeyInActivityScope")?,
             variables_in_job_completed: source
                 .boolean("camunda.processing.engine.job.includeVariablesInJobCompletedEvent")?,
+            resolves_group_names: source
+                .boolean("zeebe.broker.experimental.engine.caches.candidateGroupNameResolution")?,
             expression_steps_max: crate::expressions::steps_max(source)?,
             has_unique_business_ids: source
                 .boolean("camunda.processInstanceCreation.businessIdUniquenessEnabled")?,

@@ -10,7 +10,7 @@ use crate::{ConfigError, Source, units};
 /// Endpoints of Spring and Camunda that Skep lacks, so that restricting them needs nothing. Any
 /// other name may be a typing error.
 const ABSENT: &str = "auditevents backuphistory banning beans caches conditions configprops env \
-    flowcontrol flyway heapdump httpexchanges httptrace info integrationgraph jobstreams \
+    flowcontrol flyway heapdump httpexchanges httptrace info integrationgraph \
     jolokia liquibase logfile mappings metrics quartz refresh restart sbom scheduledtasks sessions \
     shutdown startup threaddump usagemetrics";
 

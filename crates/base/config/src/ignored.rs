@@ -21,7 +21,7 @@ const READ_ELSEWHERE: [&str; 9] = [
 ];
 
 /// Prefixes of variables that configure Zeebe, its newer versions, or Spring.
-const CONFIGURING: [&str; 24] = [
+const CONFIGURING: [&str; 25] = [
     "ATOMIX_",
     "CAMUNDA_API_",
     "CAMUNDA_CLUSTER_",
@@ -43,6 +43,7 @@ const CONFIGURING: [&str; 24] = [
     "ZEEBE_ACTOR_",
     "ZEEBE_BROKER_",
     "ZEEBE_CLOCK_",
+    "ZEEBE_DEBUG",
     "ZEEBE_GATEWAY_",
     "ZEEBE_LOG_",
     "ZEEBE_RESTORE",

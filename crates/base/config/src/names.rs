@@ -71,6 +71,10 @@ const OF_BROKERS: &[(&str, &str)] = &[
     ("cluster.nodeId", "camunda.cluster.nodeId"),
     ("cluster.clusterSize", "camunda.cluster.size"),
     ("cluster.zone", "camunda.cluster.zone"),
+    (
+        "experimental.engine.caches.candidateGroupNameResolution",
+        "camunda.processing.engine.caches.candidateGroupNameResolution",
+    ),
     ("cluster.partitionsCount", "camunda.cluster.partitionCount"),
     (
         "cluster.replicationFactor",

@@ -14,7 +14,7 @@ pub(crate) const INITIALIZATION: &str = "camunda.security.initialization";
 pub(crate) const PARAMETERS: &str =
     "camunda.security.authentication.oidc.authorizeRequest.additionalParameters";
 /// Skep's endpoints.
-pub(crate) const ENDPOINTS: [&str; 10] = [
+pub(crate) const ENDPOINTS: [&str; 11] = [
     "backups",
     "health",
     "prometheus",
@@ -25,6 +25,7 @@ pub(crate) const ENDPOINTS: [&str; 10] = [
     "cluster",
     "loggers",
     "clock",
+    "jobstreams",
 ];
 
 /// Whether a key or variable is read although no property has its name, since that contains an id

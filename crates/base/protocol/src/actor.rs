@@ -12,8 +12,10 @@ use prost::Message;
 pub struct Actor {
     /// What kind of client it is.
     pub kind: ActorKind,
-    /// The user's name, or the client's id.
+    /// The user's name, or the client's id; empty for an anonymous caller of a tool.
     pub id: String,
+    /// The MCP tool through which it has acted.
+    pub tool: Option<String>,
 }
 
 /// Kind of a client.
@@ -51,6 +53,8 @@ struct Signature {
     kind: i32,
     #[prost(string, tag = "2")]
     id: String,
+    #[prost(string, optional, tag = "3")]
+    tool: Option<String>,
 }
 
 /// The bytes that stand before a value.
@@ -58,6 +62,7 @@ pub(crate) fn signature(actor: Option<&Arc<Actor>>) -> Vec<u8> {
     let by = actor.map(|actor| Signature {
         kind: actor.kind as i32,
         id: actor.id.clone(),
+        tool: actor.tool.clone(),
     });
     Signed { by }.encode_to_vec()
 }
@@ -69,6 +74,7 @@ pub(crate) fn signed_by(value: &[u8]) -> Option<Arc<Actor>> {
     Some(Arc::new(Actor {
         kind: signature.kind(),
         id: signature.id,
+        tool: signature.tool,
     }))
 }
 
@@ -82,6 +88,7 @@ mod tests {
         let ann = Arc::new(Actor {
             kind: ActorKind::Client,
             id: "ann".to_owned(),
+            tool: None,
         });
         let job = values::Job {
             retries: 3,

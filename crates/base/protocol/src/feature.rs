@@ -99,6 +99,12 @@ features! {
     Traces = V4,
     /// Searches for timers, messages and job types; timer updates; retry back-off policies.
     WaitManagement = V4,
+    /// Scopes that subscribe to their events when their start event completes.
+    LateSubscriptions = V5,
+    /// The progress of timer start events, from one version of a process to the next.
+    StartTimerProgress = V5,
+    /// The MCP tool through which a command was given.
+    ActorTools = V5,
 }
 
 impl FeatureLevel {

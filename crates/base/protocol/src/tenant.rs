@@ -126,6 +126,7 @@ mod tests {
         let ann = Actor {
             kind: ActorKind::User,
             id: "ann".to_owned(),
+            tool: None,
         };
         for actor in [None, Some(ann.into())] {
             let command = Command::new(Key(1), JobIntent::Complete, values::Job::default());

@@ -164,6 +164,22 @@ impl Cycle {
         }
     }
 
+    /// For a cycle with a start date: that date, followed by the other numbers that identify it.
+    #[must_use]
+    pub fn anchor(&self) -> Option<[i64; 5]> {
+        let Schedule::Interval {
+            repetitions,
+            start: Some(start),
+            interval,
+            ..
+        } = &self.schedule
+        else {
+            return None;
+        };
+        let [months, days, millis] = interval.parts();
+        Some([start.due_ms, (*repetitions).into(), months, days, millis])
+    }
+
     /// The first due date from now on; `None` if there is none.
     #[must_use]
     pub fn first_due(&self, now_ms: i64, zone: &TimeZone) -> Option<i64> {
@@ -182,8 +198,8 @@ impl Cycle {
     /// The due date after the one at `previous_due_ms`; `None` if there is none. The caller counts
     /// the repetitions.
     ///
-    /// Intervals do not drift: they are counted from the previous due date. But missed repetitions
-    /// are skipped: a timer that is overdue by more than an interval counts from now.
+    /// Missed repetitions are skipped. A cycle with a start date keeps its times. Another one counts
+    /// from the previous due date, or from now if it is overdue by more than an interval.
     #[must_use]
     pub fn next_due(&self, previous_due_ms: i64, now_ms: i64, zone: &TimeZone) -> Option<i64> {
         let (interval, zone) = match &self.schedule {
@@ -194,6 +210,13 @@ impl Cycle {
                 ..
             } => (interval, own.as_ref().unwrap_or(zone)),
         };
+        // An expression can give a later start each time, which is no anchor.
+        if let Some([start_ms, ..]) = self.anchor()
+            && start_ms <= previous_due_ms
+            && interval.is_positive()
+        {
+            return interval.next_multiple(start_ms, now_ms.max(previous_due_ms), zone);
+        }
         let next = interval.due_after(previous_due_ms, zone);
         Some(match next > now_ms {
             true => next,

@@ -34,6 +34,8 @@ pub struct Rules {
     pub boundary_keys_in_activity_scope: bool,
     /// Whether the event that a job is completed has the variables of its worker.
     pub variables_in_job_completed: bool,
+    /// Whether the name of a candidate group is replaced by the group's id.
+    pub resolves_group_names: bool,
     /// Steps after which the evaluation of an expression or decision fails.
     pub expression_steps_max: u64,
     /// Chooses the process instances to trace; `None` if tracing is off.
@@ -48,6 +50,7 @@ impl Default for Rules {
         Rules {
             boundary_keys_in_activity_scope: true,
             variables_in_job_completed: false,
+            resolves_group_names: true,
             expression_steps_max: skep_feel::limits::FUEL_DEFAULT,
             sampler: None,
             keys_above: 0,

@@ -77,6 +77,8 @@ pub(crate) struct ElementInstance {
     pub has_agents: bool,
     /// Only if it is traced: when it began, in epoch milliseconds.
     pub started_at: i64,
+    /// For a scope: whether its subscriptions are still to be opened, after its start event.
+    pub subscribes_later: bool,
 }
 
 impl ElementInstance {
@@ -137,6 +139,7 @@ impl ElementInstance {
             is_fulfilled: false,
             has_agents: false,
             started_at: 0,
+            subscribes_later: false,
         }
     }
 
@@ -307,6 +310,7 @@ impl ElementInstance {
             is_fulfilled: stored.is_fulfilled,
             has_agents: stored.has_agents,
             started_at: stored.started_at,
+            subscribes_later: stored.subscribes_later,
         })
     }
 
@@ -350,6 +354,7 @@ impl ElementInstance {
             is_fulfilled: self.is_fulfilled,
             has_agents: self.has_agents,
             started_at: self.started_at,
+            subscribes_later: self.subscribes_later,
         }
     }
 }

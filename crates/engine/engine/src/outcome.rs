@@ -32,6 +32,8 @@ pub struct Outcome {
     pub purges: bool,
     /// The process instance that was banned, and the reason.
     pub banned: Option<Box<(Key, String)>>,
+    /// Why a timer start event has stopped, for the log.
+    pub stopped_timer: Option<Box<str>>,
 }
 
 /// A numbered command for another partition.

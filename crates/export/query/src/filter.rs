@@ -283,6 +283,7 @@ fn special(
         (Entity::UserTask, "localVariables") => {
             variables(asked, path, ("elementInstanceKey", "scopeKey"))
         }
+        (Entity::UserTask, "subProcessVariables") => of_enclosing_scope(asked, path),
         (Entity::ProcessInstance | Entity::UserTask, "tags") => tags(asked, path),
         (Entity::ClusterVariable, "metadata") => metadata(asked, path),
         (Entity::Variable, "protectionMode") => {
@@ -312,6 +313,21 @@ fn special(
         (Entity::AgentInstance, "elementInstanceKeys") => members(name, asked, path),
         _ => Err(RequestError::property(path)),
     }
+}
+
+/// One of the scopes between a task and its process instance has these variables.
+fn of_enclosing_scope(asked: &Json, path: &str) -> Result<Condition, RequestError> {
+    let (element, key) = (Entity::ElementInstance, "elementInstanceKey");
+    let scope = (!Condition::is("type", "PROCESS")).and(variables(asked, path, (key, "scopeKey"))?);
+    let ancestor = Relation {
+        transitive: true,
+        ..Relation::new(element, "elementInstanceScopeKey", key)
+    };
+    let inside = Condition::Related(ancestor, Box::new(scope));
+    Ok(Condition::Related(
+        Relation::new(element, key, key),
+        Box::new(inside),
+    ))
 }
 
 /// The condition, or its opposite, as the flag says.

@@ -442,6 +442,13 @@ impl Node for ManagedNode {
         self.membership.stop_obstacles()
     }
 
+    fn job_streams(&self) -> Vec<serde_json::Value> {
+        self.metrics
+            .calls
+            .streams
+            .list(&self.router.own.0.to_string())
+    }
+
     fn metrics(&self) -> String {
         self.metrics
             .render(&self.router, &self.log.stats(), &self.exporters)

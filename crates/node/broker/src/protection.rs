@@ -336,6 +336,10 @@ impl Node for MonitoredNode {
         self.node.stop_obstacles()
     }
 
+    fn job_streams(&self) -> Vec<serde_json::Value> {
+        self.node.job_streams()
+    }
+
     fn metrics(&self) -> String {
         crate::monitor::metrics::render(&self.monitor.router.local) + &self.node.metrics()
     }

@@ -247,6 +247,7 @@ fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
         },
         controls_clock: shared.config.controls_clock,
         rules: Rules {
+            resolves_group_names: shared.config.resolves_group_names,
             boundary_keys_in_activity_scope: shared.config.boundary_keys_in_activity_scope,
             variables_in_job_completed: shared.config.variables_in_job_completed,
             expression_steps_max: shared.config.expression_steps_max,

@@ -3,10 +3,9 @@
 //! `ZEEBE_LOG_APPENDER=stackdriver` or `SKEP_LOG_FORMAT=json` select JSON; `ZEEBE_LOG_LEVEL` sets
 //! the level; `RUST_LOG` overrides it with directives for single modules.
 
-use std::env;
-use std::fmt;
 use std::io::IsTerminal;
 use std::sync::Arc;
+use std::{env, fmt};
 
 use tracing::field::Field;
 use tracing::{Event, Level};
@@ -128,10 +127,11 @@ fn directives_of(rust_log: Option<&str>, level: Option<&str>) -> String {
     quiet(&level)
 }
 
-/// At `info`, libraries log details that only their developers need.
+/// Except at `trace`: libraries log details that only their developers need.
 fn quiet(level: &str) -> String {
     match level {
         "info" => "info,openraft=error".to_owned(),
+        "debug" => "debug,h2=info,hyper=info,hyper_util=info,rustls=info,openraft=warn".to_owned(),
         level => level.to_owned(),
     }
 }
@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn a_level_is_a_word_of_zeebe_and_a_wrong_one_is_info() {
-        assert_eq!(directives_of(None, Some("DEBUG")), "debug");
+        assert!(directives_of(None, Some("DEBUG")).starts_with("debug,h2=info,"));
         assert_eq!(directives_of(None, Some("fatal")), "error");
         assert_eq!(directives_of(None, Some("chatty")), "info,openraft=error");
         assert_eq!(directives_of(None, None), "info,openraft=error");

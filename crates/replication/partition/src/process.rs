@@ -435,6 +435,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                  its root process instance if it was called. Please report this"
             );
         }
+        if let Some(reason) = &outcome.stopped_timer {
+            error!(reason, "a timer start event has stopped");
+        }
         if let Some(command) = input.command() {
             self.metrics.evaluated(command.intent, elapsed);
         }

@@ -57,6 +57,7 @@ impl RightsCache {
             actor: Arc::new(Actor {
                 kind: principal.kind,
                 id: principal.id.clone(),
+                tool: None,
             }),
             rights: if rights == before { before } else { rights },
         };

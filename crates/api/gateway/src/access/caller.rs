@@ -8,7 +8,7 @@ use std::time::SystemTime;
 use skep_auth::{Denied, Verified};
 use skep_identity::{Checks, Principal};
 use skep_protocol::access::{IdSet, Permission, ResourceType, Rights};
-use skep_protocol::{Actor, Tenant};
+use skep_protocol::{Actor, ActorKind, Tenant};
 use tokio::time::timeout;
 
 use super::cache::Resolved;
@@ -18,7 +18,11 @@ use crate::limits::CALLER_CHECK_INTERVAL;
 
 /// The sender of a request, with its rights at the time of admission.
 #[derive(Clone)]
-pub struct Caller(Option<Arc<Admitted>>);
+pub struct Caller(Option<Arc<Admitted>>, Option<McpTool>);
+
+/// The MCP tool that sends a request, as an extension of that request.
+#[derive(Clone)]
+pub struct McpTool(pub Arc<String>);
 
 struct Admitted {
     admission: Arc<Admission>,
@@ -28,14 +32,17 @@ struct Admitted {
 
 impl Caller {
     /// Anybody if no credentials are required, or an operator of the management API.
-    pub const UNCHECKED: Caller = Caller(None);
+    pub const UNCHECKED: Caller = Caller(None, None);
 
     pub(super) fn new(admission: Arc<Admission>, verified: Verified, resolved: Resolved) -> Caller {
-        Caller(Some(Arc::new(Admitted {
-            admission,
-            verified,
-            resolved,
-        })))
+        Caller(
+            Some(Arc::new(Admitted {
+                admission,
+                verified,
+                resolved,
+            })),
+            None,
+        )
     }
 
     /// Who it is; `None` if it did not have to say.
@@ -45,7 +52,21 @@ impl Caller {
 
     /// The same for records.
     pub fn actor(&self) -> Option<Arc<Actor>> {
-        Some(Arc::clone(&self.0.as_ref()?.resolved.actor))
+        let actor = self.0.as_ref().map(|it| &it.resolved.actor);
+        let Some(McpTool(tool)) = &self.1 else {
+            return actor.cloned();
+        };
+        Some(Arc::new(Actor {
+            kind: actor.map_or(ActorKind::Client, |it| it.kind),
+            id: actor.map(|it| it.id.clone()).unwrap_or_default(),
+            tool: Some(tool.to_string()),
+        }))
+    }
+
+    /// The same caller, acting through a tool.
+    #[must_use]
+    pub fn through(self, tool: Option<McpTool>) -> Caller {
+        Caller(self.0, tool)
     }
 
     /// Its rights; `None` if nothing is checked.
@@ -155,7 +176,10 @@ impl Caller {
 
     fn readmitted(&self, rule: Rule) -> Result<Caller, Failure> {
         match &self.0 {
-            Some(admitted) => admitted.admission.readmit(admitted.verified.clone(), rule),
+            Some(admitted) => Ok(admitted
+                .admission
+                .readmit(admitted.verified.clone(), rule)?
+                .through(self.1.clone())),
             None => Ok(Caller::UNCHECKED),
         }
     }

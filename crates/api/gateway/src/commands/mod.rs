@@ -67,7 +67,7 @@ pub struct Gateway {
     /// The same for the next request for jobs.
     pub polls: RoundRobin,
     pub coverage: Arc<Coverage>,
-    pub streams: JobStreams,
+    pub streams: Arc<JobStreams>,
     pub scopes: JobScopes,
     /// The last status that a broker reported, with its time.
     pub standby_status: tokio::sync::Mutex<Option<(Instant, skep_admin::standby::StandbyStatus)>>,
@@ -127,6 +127,7 @@ impl Gateway {
         config: GatewayConfig,
         brokers: Arc<dyn Brokers>,
     ) -> (Arc<Gateway>, mpsc::Receiver<Infallible>) {
+        let streams = config.calls.streams.add();
         let (in_use, out_of_use) = mpsc::channel(1);
 
         let mut news = JoinSet::new();
@@ -142,7 +143,7 @@ impl Gateway {
             creations: RoundRobin::default(),
             polls: RoundRobin::default(),
             coverage,
-            streams: JobStreams::default(),
+            streams,
             standby_status: tokio::sync::Mutex::default(),
             scopes: JobScopes::default(),
             stop: watch::Sender::new(false),

@@ -34,7 +34,14 @@ pub async fn serve_connection<'a>(
 ) -> io::Result<()> {
     let stream = Corked::new(stream);
     let handshake = settings().handshake(stream.clone());
-    let mut connection = handshake.await.map_err(io::Error::other)?;
+    let mut connection = match handshake.await {
+        Ok(connection) => connection,
+        Err(error) => {
+            // The server's settings show a TLS client that this port does not use TLS.
+            poll_fn(|context| stream.poll_uncork(context)).await?;
+            return Err(io::Error::other(error));
+        }
+    };
     let pings = connection.ping_pong().expect("it is taken only here");
     let called = AtomicBool::new(false);
     let mut silent = pin!(until_silent(pings, &called));

@@ -121,7 +121,7 @@ impl Asked {
 
     /// Who the client is, as its valid credentials say.
     pub fn user(&self) -> String {
-        let actor = self.actor();
+        let actor = self.actor().filter(|actor| !actor.id.is_empty());
         actor.map_or_else(|| "anonymous".to_owned(), |actor| actor.id.clone())
     }
 

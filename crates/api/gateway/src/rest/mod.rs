@@ -20,6 +20,7 @@ pub mod problem;
 pub mod routes;
 pub mod search;
 pub mod shape;
+mod standard_fields;
 pub mod user_tasks;
 
 pub use asked::{kind as media_type, read as read_body};
@@ -248,7 +249,7 @@ async fn serve(
             admit(&served.gateway, &head, rule).await?
         };
         let known = route.map_or(&[][..], |route| route.query);
-        dry_runs::is_wanted(uri.query().unwrap_or_default(), known)?;
+        let is_dry_run = dry_runs::is_wanted(uri.query().unwrap_or_default(), known)?;
         let mut stream = Body::empty();
         let mut memory = config.capacity.memory.reservation(!is_new_work(uri.path()));
         let body = match route {
@@ -265,9 +266,11 @@ async fn serve(
             None => Bytes::new(),
         };
         dry_runs::refuse_in_body(&body, known)?;
+        // A dry run has a response of its own.
+        let fields = standard_fields::wanted(&head.headers, route.filter(|_| !is_dry_run))?;
         let asked = Asked {
             gateway: Arc::clone(&served.gateway),
-            caller,
+            caller: caller.through(head.extensions.remove()),
             client: head.extensions.remove(),
             queries: Arc::clone(&served.queries),
             live: Arc::clone(&served.live),
@@ -277,7 +280,11 @@ async fn serve(
             query: uri.query().unwrap_or_default().to_owned(),
             headers: head.headers,
         };
-        handler(asked, body, stream).await
+        let response = handler(asked, body, stream).await?;
+        match fields {
+            Some(fields) => Box::pin(fields.limit(response)).await,
+            None => Ok(response),
+        }
     };
     let mut response = answered
         .await

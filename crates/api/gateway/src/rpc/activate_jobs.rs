@@ -46,6 +46,8 @@ pub fn activate(
         with_lease: request.with_lease,
         ..JobBatch::default()
     };
+    // The REST API refuses a request for no jobs, but gRPC answers it.
+    let is_empty = wanted.max_jobs_to_activate == 0;
     let messages = polls::activate(
         gateway,
         caller,
@@ -54,6 +56,7 @@ pub fn activate(
         request.request_timeout,
         client_timeout,
     )?;
+    let messages = (!is_empty).then_some(messages);
     Ok(Response::new(JobStream {
         messages,
         memory: None,
@@ -81,7 +84,7 @@ pub(super) fn tenant_filter(
 /// The stream of responses to a client. A message counts as delivered once the transport has taken
 /// it.
 pub struct JobStream {
-    messages: Deliveries<ActivatedJob>,
+    messages: Option<Deliveries<ActivatedJob>>,
     /// For the last message, which the transport may still be sending.
     memory: Option<Reservation>,
 }
@@ -91,7 +94,10 @@ impl Stream for JobStream {
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         self.memory = None;
-        self.messages.poll_recv(cx).map(|message| {
+        let Some(messages) = &mut self.messages else {
+            return Poll::Ready(None);
+        };
+        messages.poll_recv(cx).map(|message| {
             message.map(|delivery| {
                 let delivery = delivery?;
                 self.memory = delivery.memory;
@@ -129,6 +135,8 @@ impl ClientJob for ActivatedJob {
             priority: job.priority,
             job_lease_token: Some(job.lease_token).filter(|token| !token.is_empty()),
             tags: job.tags,
+            business_id: job.business_id,
+            physical_tenant_id: "default".to_owned(),
         }
     }
 
@@ -170,7 +178,7 @@ const fn kind(kind: values::JobKind) -> JobKind {
     }
 }
 
-/// The event as gRPC names it, which has no names for the newest ones.
+/// The event as gRPC names it.
 const fn listener_event(event: JobListenerEventType) -> ListenerEventType {
     match event {
         JobListenerEventType::Start => ListenerEventType::Start,
@@ -180,8 +188,8 @@ const fn listener_event(event: JobListenerEventType) -> ListenerEventType {
         JobListenerEventType::Updating => ListenerEventType::Updating,
         JobListenerEventType::Completing => ListenerEventType::Completing,
         JobListenerEventType::Canceling => ListenerEventType::Canceling,
-        JobListenerEventType::Unspecified
-        | JobListenerEventType::BeforeAll
-        | JobListenerEventType::Cancel => ListenerEventType::Unspecified,
+        JobListenerEventType::Unspecified => ListenerEventType::Unspecified,
+        JobListenerEventType::BeforeAll => ListenerEventType::BeforeAll,
+        JobListenerEventType::Cancel => ListenerEventType::Cancel,
     }
 }

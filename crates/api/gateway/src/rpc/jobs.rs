@@ -31,6 +31,7 @@ pub async fn complete(
     let job = Job {
         variables: request.variables,
         lease_token: request.job_lease_token.unwrap_or_default(),
+        business_id: request.business_id.unwrap_or_default(),
         result,
         ..job()
     };

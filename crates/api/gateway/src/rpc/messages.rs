@@ -25,6 +25,7 @@ pub async fn publish(
         message_id: request.message_id,
         time_to_live: request.time_to_live,
         variables: request.variables,
+        business_id: request.business_id.unwrap_or_default(),
         trace_parent,
         ..Message::default()
     };

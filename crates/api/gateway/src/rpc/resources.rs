@@ -126,6 +126,7 @@ pub async fn delete(
     resources::delete(gateway, request.resource_key, and_history, terms).await?;
     Ok(DeleteResourceResponse {
         resource_key: request.resource_key.to_string(),
+        batch_operation: None,
     })
 }
 

@@ -1,7 +1,6 @@
 //! The topology that clients see. The gateway answers from its own view, so this never fails.
 
-use skep_dispatch::GATEWAY_VERSION;
-use skep_dispatch::{BrokerInfo, Health, PartitionInfo, Role};
+use skep_dispatch::{BrokerInfo, GATEWAY_VERSION, Health, PartitionInfo, Role};
 use tonic::{Request, Status};
 
 use crate::access::Caller;
@@ -20,6 +19,7 @@ pub async fn topology(
         cluster_size: topology.cluster_size() as i32,
         partitions_count: topology.partition_count() as i32,
         replication_factor: topology.replication_factor() as i32,
+        cluster_id: String::new(),
         gateway_version: GATEWAY_VERSION.to_owned(),
     })
 }
@@ -27,6 +27,8 @@ pub async fn topology(
 fn broker(info: &BrokerInfo) -> proto::BrokerInfo {
     proto::BrokerInfo {
         node_id: info.node.0 as i32,
+        broker_id: info.node.0.to_string(),
+        zone: String::new(),
         host: info.host.clone(),
         port: i32::from(info.port),
         partitions: info.partitions.iter().map(partition).collect(),

@@ -84,6 +84,7 @@ async fn commands_say_who_has_given_them() {
     let demo = Some(Arc::new(Actor {
         kind: ActorKind::User,
         id: "demo".to_owned(),
+        tool: None,
     }));
     let given = brokers.seen().into_iter().map(|(_, command)| command.actor);
     assert_eq!(given.collect::<Vec<_>>(), [demo.clone(), demo]);

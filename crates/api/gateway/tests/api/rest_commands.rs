@@ -252,6 +252,8 @@ async fn results_of_listeners_and_ad_hoc_jobs_are_those_of_grpc() {
         }],
         ..Default::default()
     })));
+    same!(both, "POST" path(), {"businessId": "b"},
+        complete_job(CompleteJobRequest { job_key, business_id: Some("b".to_owned()), ..Default::default() }));
     // A result without a decision is none, as brokers of earlier releases expect it.
     same!(both, "POST" path(), {"result": {"type": "userTask"}},
         complete_job(CompleteJobRequest { job_key, ..Default::default() }));
@@ -262,7 +264,9 @@ async fn messages_signals_and_new_instances_are_those_of_grpc() {
     let mut both = both().await;
     same!(both, "POST" "/v2/messages/publication".to_owned(), {
         "name": "m", "correlationKey": "k", "timeToLive": 3600000, "messageId": "i", "variables": {"a": 1}, "tenantId": "<default>",
+        "businessId": "b",
     }, publish_message(PublishMessageRequest {
+        business_id: Some("b".to_owned()),
         name: "m".to_owned(), correlation_key: "k".to_owned(), time_to_live: 3_600_000, message_id: "i".to_owned(),
         variables: r#"{"a":1}"#.to_owned(), tenant_id: String::new(),
     }));

@@ -21,7 +21,7 @@ use crate::responses::json_response;
 use crate::routes::Api;
 
 /// Paths that every node answers itself.
-const OF_PROCESS: [(&str, Endpoint); 7] = [
+const OF_PROCESS: [(&str, Endpoint); 8] = [
     ("/actuator/health", Endpoint::Health),
     ("/health", Endpoint::Health),
     ("/ready", Endpoint::Health),
@@ -29,6 +29,7 @@ const OF_PROCESS: [(&str, Endpoint); 7] = [
     ("/actuator/prometheus", Endpoint::Prometheus),
     ("/metrics", Endpoint::Prometheus),
     ("/actuator/loggers", Endpoint::Loggers),
+    ("/actuator/jobstreams", Endpoint::JobStreams),
 ];
 
 /// Paths of the REST API that offer the operations of an endpoint.
@@ -131,9 +132,10 @@ impl RequestFilter for Guard {
         if matches!(own, Some(Endpoint::Health | Endpoint::Prometheus)) {
             return None;
         }
-        let of_loggers = (own == Some(Endpoint::Loggers)).then_some(Rule::System);
+        let of_process =
+            matches!(own, Some(Endpoint::Loggers | Endpoint::JobStreams)).then_some(Rule::System);
         let rule = route.map(|route| route.rule.of_request(head));
-        self.unauthorized(rule.or(of_loggers), head, from)
+        self.unauthorized(rule.or(of_process), head, from)
             .or_else(|| self.restricted(own.or(of_rest)?, head))
     }
 }

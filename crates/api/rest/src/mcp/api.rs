@@ -5,10 +5,12 @@ use axum::extract::Request;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use serde_json::Value;
+use skep_gateway::access::McpTool;
 use skep_gateway::incoming::Client;
 use skep_gateway::rest::problem::Problem;
 use skep_gateway::rest::routes::Route;
 use skep_gateway::rest::{Served, serve_route};
+use skep_protocol::Feature;
 
 use super::arguments::Members;
 use super::message::{Call, ToolError};
@@ -70,6 +72,7 @@ pub struct Api<'a> {
     served: &'a Served,
     headers: HeaderMap,
     client: Option<Client>,
+    tool: Option<McpTool>,
 }
 
 impl<'a> Api<'a> {
@@ -90,7 +93,15 @@ impl<'a> Api<'a> {
                 headers.insert(name, value);
             }
         }
+        // An earlier release would show a caller without an id as a client.
+        let is_recorded = served
+            .gateway
+            .brokers
+            .feature_level()
+            .supports(Feature::ActorTools);
+        let tool = call.params.text("name").filter(|_| is_recorded);
         Api {
+            tool: tool.map(|name| McpTool(name.into())),
             served,
             headers,
             client: head.extensions.get().cloned(),
@@ -116,6 +127,9 @@ impl<'a> Api<'a> {
         *request.headers_mut() = self.headers.clone();
         if let Some(client) = self.client.clone() {
             request.extensions_mut().insert(client);
+        }
+        if let Some(tool) = self.tool.clone() {
+            request.extensions_mut().insert(tool);
         }
         let served = self.served.clone();
         let response = Box::pin(serve_route(served, request, endpoint.place(), parameters)).await;

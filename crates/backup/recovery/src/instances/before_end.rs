@@ -136,6 +136,7 @@ impl Replay {
                 time_zone: zone.unwrap_or_else(TimeZone::system),
                 controls_clock: config.controls_clock,
                 rules: Rules {
+                    resolves_group_names: config.resolves_group_names,
                     boundary_keys_in_activity_scope: config.boundary_keys_in_activity_scope,
                     variables_in_job_completed: config.variables_in_job_completed,
                     expression_steps_max: config.expression_steps_max,

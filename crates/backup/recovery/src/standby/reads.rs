@@ -141,6 +141,7 @@ impl StandbyData {
             time_zone: self.time_zone.clone(),
             controls_clock: config.controls_clock,
             rules: Rules {
+                resolves_group_names: config.resolves_group_names,
                 boundary_keys_in_activity_scope: config.boundary_keys_in_activity_scope,
                 variables_in_job_completed: config.variables_in_job_completed,
                 expression_steps_max: config.expression_steps_max,

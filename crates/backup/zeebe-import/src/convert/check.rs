@@ -322,7 +322,7 @@ fn events(node: &Node, model: &Model) -> Checked {
         }
         match open.iter().position(|it| *it == (&*event.id, event_type)) {
             Some(position) => drop(open.swap_remove(position)),
-            // Zeebe opens them when the start event completes, Skep before it is activated.
+            // They open when the start event completes, which an imported scope does not record.
             None if node.is_starting => {
                 return Err(format!(
                     "waits in its start event, so that '{}' is not awaited yet. Let it continue in Zeebe",

@@ -34,7 +34,7 @@ pub(super) const PROPERTIES: &[Property] = &[
     list(key(
         "management.endpoints.web.exposure.include",
         "*",
-        "Endpoints that are served, separated by commas: backups, health, prometheus, partitions, exporting, exporters, rebalance, cluster, loggers, clock; * for all.",
+        "Endpoints that are served, separated by commas: backups, health, prometheus, partitions, exporting, exporters, rebalance, cluster, loggers, clock, jobstreams; * for all.",
     )),
     list(key(
         "management.endpoints.web.exposure.exclude",

@@ -48,6 +48,49 @@ impl Duration {
             .unwrap_or(if self.is_positive() { end_ms } else { from_ms })
     }
 
+    /// The same with days of 24 hours, as FEEL has them.
+    #[must_use]
+    pub fn with_exact_days(self) -> Self {
+        Duration {
+            days: 0,
+            millis: self.millis + i64::from(self.days) * 24 * MILLIS_PER_HOUR,
+            ..self
+        }
+    }
+
+    /// Months, days and milliseconds.
+    pub(super) fn parts(self) -> [i64; 3] {
+        [self.months.into(), self.days.into(), self.millis]
+    }
+
+    /// The first instant after `after_ms` that is a whole number of these from `start_ms`.
+    pub(super) fn next_multiple(
+        self,
+        start_ms: i64,
+        after_ms: i64,
+        zone: &TimeZone,
+    ) -> Option<i64> {
+        let nth = |count: i64| {
+            let [months, days, millis] = self.parts().map(|part| part.checked_mul(count));
+            let whole = Duration {
+                months: months?.try_into().ok()?,
+                days: days?.try_into().ok()?,
+                millis: millis?,
+            };
+            whole.calendar_due_after(start_ms, zone)
+        };
+        // Months and days vary in length, so the number is found by bisection.
+        let (mut passed, mut ahead) = (0, after_ms.checked_sub(start_ms)?.checked_add(1)?);
+        while ahead - passed > 1 {
+            let middle = i64::midpoint(passed, ahead);
+            match nth(middle).is_some_and(|due| due <= after_ms) {
+                true => passed = middle,
+                false => ahead = middle,
+            }
+        }
+        nth(ahead).filter(|due| *due > after_ms)
+    }
+
     fn calendar_due_after(&self, from_ms: i64, zone: &TimeZone) -> Option<i64> {
         let from = Timestamp::from_millisecond(from_ms)
             .ok()?

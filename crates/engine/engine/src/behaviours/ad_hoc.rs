@@ -10,8 +10,6 @@
 //! - A sub-process with a worker has at most one job. When something in it ends, another job
 //!   replaces it, so that a worker always decides about what is true now.
 
-use std::collections::BTreeSet;
-
 use skep_bpmn::model::{AdHocSubProcess, Element, ElementIndex, ElementKind};
 use skep_protocol::values::{self, ActivateElement, JobKind, JobResult};
 use skep_protocol::{
@@ -19,9 +17,8 @@ use skep_protocol::{
     ProcessInstanceIntent, Rejection,
 };
 
-use crate::behaviours::ad_hoc_output as output;
 use crate::behaviours::incidents::{Failure, Step, Stop};
-use crate::behaviours::{expressions, jobs, joins, lifecycle, variables};
+use crate::behaviours::{ad_hoc_output as output, expressions, jobs, joins, lifecycle, variables};
 use crate::instances::ElementInstance;
 use crate::json::Document;
 use crate::limits;
@@ -317,12 +314,6 @@ pub(crate) fn check(
     activations.collect()
 }
 
-/// Whether one element is given twice.
-pub(crate) fn has_duplicates(given: &[ActivateElement]) -> bool {
-    let mut seen = BTreeSet::new();
-    !given.iter().all(|one| seen.insert(&one.element_id))
-}
-
 /// Checks what a worker has decided.
 pub(crate) fn check_decision(
     sub_process: &ElementInstance,
@@ -348,7 +339,7 @@ pub(crate) fn decided(
     result: &JobResult,
     activations: Activations,
 ) -> Result<()> {
-    variables::merge_local(p, sub_process.key, variables)?;
+    variables::propagate(p, sub_process.key, variables)?;
     let instruction = values::AdHocSubProcessInstruction {
         ad_hoc_sub_process_instance_key: sub_process.key.0,
         activate_elements: result.activate_elements.clone(),

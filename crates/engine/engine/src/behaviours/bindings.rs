@@ -3,7 +3,7 @@
 //! **Invariant**: the version is determined whenever the element is activated, and again when its
 //! incident is resolved.
 
-use skep_bpmn::model::Binding;
+use skep_bpmn::model::{Binding, BusinessRuleTask, Element, ElementKind};
 use skep_protocol::Key;
 use skep_protocol::values::IncidentErrorType;
 
@@ -47,6 +47,24 @@ pub(crate) fn find(
         };
         Stop::Incident(Failure::new(what.error_type(), message))
     })
+}
+
+/// Whether an element refers to a resource of its own deployment.
+pub(crate) fn is_by_deployment(element: &Element) -> bool {
+    let own = match &element.kind {
+        ElementKind::CallActivity(call) => Some(&call.binding),
+        ElementKind::BusinessRuleTask(BusinessRuleTask::Decision(called)) => Some(&called.binding),
+        ElementKind::UserTask(task) => task.form.as_ref().map(|form| &form.binding),
+        _ => None,
+    };
+    let links = element
+        .job()
+        .into_iter()
+        .flat_map(|job| &job.linked_resources);
+    links
+        .map(|link| &link.binding)
+        .chain(own)
+        .any(|binding| matches!(binding, Binding::Deployment))
 }
 
 impl Bound {

@@ -16,12 +16,12 @@ use skep_protocol::{
     ResourceIntent, values,
 };
 
-use crate::behaviours::{channel, deployments};
+use crate::behaviours::{channel, deployments, timer_starts};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 use crate::tables::{
     decisions, distributions, draining_processes, element_instances, forms, plain_resources,
-    processes,
+    processes, start_timer_progress,
 };
 
 /// A resource that can be deleted.
@@ -97,13 +97,16 @@ fn delete_process(
         let count = p.partition_count()?;
         draining_processes::begin(p.txn, key, count, &deletion.instance_history);
     }
+    let was_latest = processes::unlist(p.txn, &process)?;
+    if was_latest {
+        timer_starts::keep_progress(p, key)?;
+    }
     deployments::close_starts_of(p, key)?;
     p.definitions.forget(key);
-    let was_latest = processes::unlist(p.txn, &process)?;
-    if was_latest
-        && let Some(latest) = processes::latest(p.txn, &p.tenant, &process.bpmn_process_id)?
-    {
-        deployments::open_starts_of(p, latest.key())?;
+    match processes::latest(p.txn, &p.tenant, &process.bpmn_process_id)? {
+        Some(latest) if was_latest => deployments::open_starts_of(p, latest.key())?,
+        Some(_) => {}
+        None => start_timer_progress::clear(p.txn, &p.tenant, &process.bpmn_process_id)?,
     }
     if element_instances::any_of(p.txn, key)? {
         processes::mark_deleting(p.txn, &process);

@@ -215,6 +215,11 @@ fn keep_plain_resource(
 /// Opens the start events of new processes.
 pub(crate) fn open_starts(p: &mut Processing, new: &values::Deployment) -> Result<()> {
     for process in &new.processes {
+        if let Some(before) =
+            processes::version_below(p.txn, &p.tenant, &process.bpmn_process_id, process.version)?
+        {
+            timer_starts::keep_progress(p, before.key())?;
+        }
         open_starts_of(p, Key(process.process_definition_key))?;
     }
     Ok(())

@@ -4,8 +4,7 @@
 //! - While a listener's job is open, its element stays ACTIVATING or COMPLETING and does nothing
 //!   else.
 //! - The variable mappings before the listeners are executed once, however many listeners there
-//!   are. If the job of a listener cannot be created, the step starts again with the first listener
-//!   after the incident is resolved.
+//!   are. After an incident of the element, the whole step starts again.
 //! - The listeners of a multi-instance activity belong to each of its repetitions, except for those
 //!   before all of them, which belong to the body.
 //! - The listeners of a cancellation run when nothing is left in the process instance.
@@ -14,7 +13,7 @@ use skep_bpmn::model::ListenerEvent;
 use skep_protocol::{Command, ProcessInstanceIntent};
 
 use crate::behaviours::incidents::{self, Step};
-use crate::behaviours::{events, jobs, mappings, variables};
+use crate::behaviours::{events, jobs, variables};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::ElementState;
@@ -37,14 +36,8 @@ pub(crate) fn begin_next(
     let Some(listener) = instance.element().listeners_at(event).nth(done) else {
         return Ok(false);
     };
-    match jobs::prepare_listener(p, instance, listener) {
-        Ok(job) => jobs::create(p, instance, job)?,
-        Err(stop) => {
-            p.instances
-                .change(instance.key, |instance| instance.listeners_done = 0);
-            return Err(stop);
-        }
-    }
+    let job = jobs::prepare_listener(p, instance, listener)?;
+    jobs::create(p, instance, job)?;
     Ok(true)
 }
 
@@ -89,15 +82,16 @@ pub(crate) fn job_completed(
 }
 
 /// Completes a listener. Before the work of its element and at its cancellation, the job's variables
-/// become the element's local ones; after it, they go to the same scope as the element's output.
+/// become the element's local ones; after it, local ones of its flow scope.
 pub(crate) fn complete(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
     if let Some(document) = events::take(p, instance, instance.element)? {
-        match instance.state {
-            ElementState::Activating | ElementState::Terminating => {
-                variables::merge_local(p, instance.key, document)?;
-            }
-            _ => variables::propagate(p, mappings::output_scope(instance), document)?,
-        }
+        let is_after = instance.state == ElementState::Completing && !instance.is_process();
+        let scope = if is_after {
+            instance.flow_scope_key
+        } else {
+            instance.key
+        };
+        variables::merge_local(p, scope, document)?;
     }
     p.instances
         .change(instance.key, |instance| instance.listeners_done += 1);

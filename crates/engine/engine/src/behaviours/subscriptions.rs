@@ -7,6 +7,7 @@
 use std::sync::Arc;
 
 use skep_bpmn::model::{Condition, Element, ElementKind, EventType, Trigger};
+use skep_protocol::{Feature, Key};
 
 use crate::behaviours::incidents::Step;
 use crate::behaviours::timers::{self, Schedule};
@@ -102,6 +103,30 @@ pub(crate) fn interrupts(instance: &ElementInstance, event_id: &str) -> bool {
 /// Opens all subscriptions of an element instance.
 pub(crate) fn open(p: &mut Processing, instance: &ElementInstance) -> Step<()> {
     open_where(p, instance, &|_| true)
+}
+
+/// Leaves the subscriptions of a scope to its start event, whose variables they may need.
+pub(crate) fn defer(p: &mut Processing, scope: &ElementInstance) -> Step<()> {
+    // A leader of an earlier release would never open them.
+    if !p.context.feature_level.supports(Feature::LateSubscriptions) {
+        return open(p, scope);
+    }
+    if !awaited(scope).is_empty() {
+        p.instances
+            .change(scope.key, |scope| scope.subscribes_later = true);
+    }
+    Ok(())
+}
+
+/// Opens the subscriptions of a scope if they were deferred.
+pub(crate) fn open_deferred(p: &mut Processing, scope: Key) -> Step<()> {
+    let scope = p.existing_instance(scope)?;
+    if scope.subscribes_later {
+        open(p, &scope)?;
+        p.instances
+            .change(scope.key, |scope| scope.subscribes_later = false);
+    }
+    Ok(())
 }
 
 /// Opens the subscriptions of an element instance for the selected events.

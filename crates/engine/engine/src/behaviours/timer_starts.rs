@@ -4,15 +4,22 @@
 //! - Only the deployment partition has them, so that each timer starts one instance at a time in
 //!   the whole cluster.
 //! - Only the latest version of a process has timers.
+//! - A date, or a cycle with a start date, continues where the last version with the same times
+//!   stopped, so that no run is repeated.
+
+use std::collections::BTreeMap;
 
 use skep_bpmn::model::{self, Trigger};
 use skep_feel::Environment;
-use skep_protocol::{Key, TimerIntent, routing::DEPLOYMENT_PARTITION, values};
+use skep_protocol::{Feature, Key, TimerIntent, routing::DEPLOYMENT_PARTITION, values};
 
+use crate::behaviours::banned;
 use crate::behaviours::instances::{self, Start};
 use crate::behaviours::timers::{self, Schedule};
 use crate::processing::{Processing, Result};
+use crate::tables;
 use crate::tables::processes;
+use crate::tables::start_timer_progress::{self as progress, Times};
 
 /// The timer start events of a process, each with its first due date, or the reason why it has
 /// none.
@@ -37,6 +44,58 @@ pub(crate) fn schedules<'a>(
         .collect()
 }
 
+/// The start events whose times do not depend on the deployment.
+fn anchored<'a>(p: &Processing, process: &'a model::Process) -> BTreeMap<&'a str, Times> {
+    let (mut found, mut counts) = (BTreeMap::new(), BTreeMap::new());
+    if !p
+        .context
+        .feature_level
+        .supports(Feature::StartTimerProgress)
+    {
+        return found;
+    }
+    let environment = p.config.environment(&p.context);
+    for &start in &process.scope().start_events {
+        let start = process.element(start);
+        if let Some(Trigger::Timer(timer)) = start.trigger()
+            && let Some(anchor) = timers::anchor(timer, p.now(), &environment)
+        {
+            let number = counts.entry(anchor).or_insert(0);
+            found.insert(&*start.id, (anchor, *number));
+            *number += 1;
+        }
+    }
+    found
+}
+
+/// Stores the progress of the version that was the latest until now.
+pub(crate) fn keep_progress(p: &mut Processing, definition: Key) -> Result<()> {
+    if p.config.partition != DEPLOYMENT_PARTITION {
+        return Ok(());
+    }
+    let Some(process) = p.definitions.process(p.txn, definition)? else {
+        return Ok(());
+    };
+    let pending = tables::timers::of_owner(p.txn, definition)?.into_iter();
+    let mut pending: BTreeMap<_, _> = pending
+        .map(|(_, it)| (it.target_element_id.clone(), it))
+        .collect();
+    for (id, times) in anchored(p, &process) {
+        let timer = pending.remove(id).unwrap_or_default();
+        progress::put(p.txn, &p.tenant, &process.id, times, &timer);
+    }
+    Ok(())
+}
+
+/// No incident can exist without an instance, so the failure of a timer is an ERROR record.
+fn report(p: &mut Processing, process: &str, start: &str, reason: &str) -> Result<()> {
+    let message = format!(
+        "The timer of start event '{start}' of process '{process}' has stopped: {reason} Deploy a corrected version"
+    );
+    p.outcome.stopped_timer = Some(message.as_str().into());
+    banned::write_error(p, Key::NONE, p.source, &message)
+}
+
 /// Creates the timers of a new latest version, and cancels those of the previous one.
 pub(crate) fn definition_deployed(p: &mut Processing, definition: Key) -> Result<()> {
     if p.config.partition != DEPLOYMENT_PARTITION {
@@ -51,20 +110,26 @@ pub(crate) fn definition_deployed(p: &mut Processing, definition: Key) -> Result
         timers::cancel_where(p, before.key(), &|_| true)?;
     }
     let environment = p.config.environment(&p.context);
+    let anchored = anchored(p, &definition);
     for (start, schedule) in schedules(&definition, p.now(), &environment) {
-        // The time was evaluated during the deployment. One that depends on the clock may still
-        // fail here; the start event then has no timer.
-        let Ok(Some(schedule)) = schedule else {
-            continue;
+        let earlier = match anchored.get(&*start.id) {
+            Some(&times) => progress::get(p.txn, &p.tenant, &definition.id, times)?,
+            None => None,
         };
         let timer = values::Timer {
             element_instance_key: Key::NONE.0,
             process_instance_key: Key::NONE.0,
             process_definition_key: definition.key.0,
             target_element_id: start.id.to_string(),
-            ..values::Timer::default()
+            ..earlier.clone().unwrap_or_default()
         };
-        timers::set(p, timer, schedule)?;
+        match (earlier, schedule) {
+            (Some(earlier), _) if earlier.repetitions != 0 => timers::insert(p, timer)?,
+            (Some(_), _) | (None, Ok(None)) => {}
+            (None, Ok(Some(schedule))) => timers::set(p, timer, schedule)?,
+            // An expression that reads the clock may fail although it was valid at its deployment.
+            (None, Err(reason)) => report(p, &definition.id, &start.id, &reason)?,
+        }
     }
     Ok(())
 }
@@ -82,7 +147,9 @@ pub(crate) fn trigger(p: &mut Processing, key: Key, timer: &values::Timer) -> Re
     p.event(key, TimerIntent::Triggered, timer.clone());
     if let Some(Trigger::Timer(model)) = start.trigger() {
         let environment = p.config.environment(&p.context);
-        timers::create_next_without_instance(p, model, timer, &environment)?;
+        if let Some(reason) = timers::create_next_without_instance(p, model, timer, &environment)? {
+            report(p, &definition.id, &start.id, &reason)?;
+        }
     }
     instances::create(p, &definition, Start::Event(start.index, ""))?;
     Ok(())

@@ -5,11 +5,16 @@ use skep_bpmn::timer::{Cycle, Date, Duration, TimeZone, TimerError};
 use skep_feel::{Environment, Expression, NoVariables, Value, Zone};
 use skep_protocol::{Key, TimerIntent, values};
 
-use crate::behaviours::expressions;
 use crate::behaviours::incidents::{Failure, Step};
+use crate::behaviours::{expressions, subscriptions};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
+use crate::tables::element_instances::ElementState;
 use crate::tables::timers;
+
+/// The due date of a cycle whose next time could not be evaluated: 9999-01-01. Its timer keeps the
+/// last due date and the remaining repetitions.
+const STALLED: i64 = 253_370_764_800_000;
 
 /// Due date and repetitions of a timer.
 #[derive(Debug, Clone, Copy)]
@@ -42,6 +47,24 @@ pub(crate) fn schedule_without_instance(
 ) -> std::result::Result<Option<Schedule>, String> {
     let value = value_without_instance(timer, environment)?;
     schedule_from(timer, value.as_ref(), now, environment.now.time_zone())
+}
+
+/// What identifies a timer whose times do not depend on when its process is deployed.
+pub(crate) fn anchor(timer: &TimerModel, now: i64, environment: &Environment) -> Option<[i64; 5]> {
+    let value = value_without_instance(timer, environment).ok()?;
+    let anchor = match timer {
+        TimerModel::Duration(_) => return None,
+        TimerModel::Date(source) => [
+            date(source, value.as_ref(), environment.now.time_zone()).ok()?,
+            1,
+            0,
+            0,
+            0,
+        ],
+        TimerModel::Cycle(source) => cycle(source, value.as_ref()).ok()?.anchor()?,
+    };
+    // An expression such as `now() + duration("PT1H")` means another time in each version.
+    (value.is_none() || anchor[0] < now).then_some(anchor)
 }
 
 fn value_without_instance(
@@ -142,7 +165,9 @@ fn duration(source: &TimerSource<Duration>, value: Option<&Value>) -> Times<Dura
     read(source, value, |value| {
         let text = match value {
             Value::String(text) => text.to_string(),
-            Value::DaysTimeDuration(duration) => duration.to_string(),
+            Value::DaysTimeDuration(duration) => {
+                return Ok(Duration::parse(&duration.to_string())?.with_exact_days());
+            }
             Value::YearsMonthsDuration(duration) => duration.to_string(),
             _ => return Err(NotATime::OfType("'[DURATION, PERIOD, STRING]'")),
         };
@@ -201,6 +226,11 @@ pub(crate) fn set(p: &mut Processing, timer: values::Timer, schedule: Schedule) 
         planned_date: None,
         ..timer
     };
+    insert(p, timer)
+}
+
+/// Writes TIMER CREATED for a timer that has its times.
+pub(crate) fn insert(p: &mut Processing, timer: values::Timer) -> Result<()> {
     let key = p.next_key()?;
     timers::create(p.txn, key, &timer);
     p.event(key, TimerIntent::Created, timer);
@@ -213,71 +243,103 @@ pub(crate) fn create_next(
     owner: &ElementInstance,
     timer: &values::Timer,
 ) -> Step<()> {
-    let Some(event) = owner.process.element_by_id(&timer.target_element_id) else {
-        return Ok(());
-    };
-    let Some(Trigger::Timer(model)) = event.trigger() else {
-        return Ok(());
-    };
-    if !comes_again(timer) {
-        return Ok(());
+    match remainder(timer) {
+        Some(rest) => continue_cycle(p, owner, rest),
+        None => Ok(()),
     }
-    let value = match expression(model) {
-        Some(expression) => Some(expressions::evaluate(p, owner.key, expression)?.value),
-        None => None,
-    };
-    let next = schedule_next(model, value.as_ref(), timer, p.now(), &p.config.time_zone);
-    if let Some(next) = next.map_err(Failure::extract_value)? {
-        set(p, timer.clone(), next)?;
-    }
-    Ok(())
 }
 
-/// The same for a timer that is evaluated without an instance.
+/// What is left of a cycle after a timer was due, without a due date yet.
+fn remainder(timer: &values::Timer) -> Option<values::Timer> {
+    let repetitions = match timer.repetitions {
+        Cycle::INFINITE => Cycle::INFINITE,
+        ..=1 => return None,
+        repetitions => repetitions - 1,
+    };
+    Some(values::Timer {
+        repetitions,
+        due_date: STALLED,
+        planned_date: timer.planned_date.or(Some(timer.due_date)),
+        ..timer.clone()
+    })
+}
+
+fn continue_cycle(p: &mut Processing, owner: &ElementInstance, rest: values::Timer) -> Step<()> {
+    let event = owner.process.element_by_id(&rest.target_element_id);
+    let Some(Trigger::Timer(model @ TimerModel::Cycle(source))) = event.and_then(|it| it.trigger())
+    else {
+        return Ok(());
+    };
+    let value = expression(model).map(|it| Ok(expressions::evaluate(p, owner.key, it)?.value));
+    let cycle = value
+        .transpose()
+        .and_then(|value| cycle(source, value.as_ref()).map_err(Failure::extract_value));
+    set_next(p, cycle.as_ref().ok(), rest)?;
+    cycle.map(drop)
+}
+
+/// Creates the next timer of a cycle, which stalls if the cycle is unknown.
+fn set_next(p: &mut Processing, cycle: Option<&Cycle>, rest: values::Timer) -> Result<()> {
+    let Some(cycle) = cycle else {
+        return insert(p, rest);
+    };
+    match cycle.next_due(rest.planned_date(), p.now(), &p.config.time_zone) {
+        Some(due_date) => insert(
+            p,
+            values::Timer {
+                due_date,
+                planned_date: None,
+                ..rest
+            },
+        ),
+        None => Ok(()),
+    }
+}
+
+/// Continues the stalled cycles of an element instance, whose incident had this message.
+pub(crate) fn resume_cycles(
+    p: &mut Processing,
+    owner: &ElementInstance,
+    message: &str,
+) -> Step<()> {
+    if owner.state != ElementState::Activated {
+        return Ok(());
+    }
+    let all = timers::of_owner(p.txn, owner.key)?;
+    let stalled: Vec<_> = all
+        .iter()
+        .filter(|(_, it)| it.due_date == STALLED && it.planned_date.is_some())
+        .collect();
+    for (key, timer) in &stalled {
+        timers::delete(p.txn, *key, timer);
+        p.event(*key, TimerIntent::Canceled, timer.clone());
+        continue_cycle(p, owner, timer.clone())?;
+    }
+    if !stalled.is_empty() || owner.interrupted_by.is_some() {
+        return Ok(());
+    }
+    // Up to 0.2.0, a failed cycle kept no timer. It can only begin again.
+    subscriptions::open_where(p, owner, &|event| {
+        matches!(event.trigger(), Some(Trigger::Timer(TimerModel::Cycle(TimerSource::Expression(failed))))
+            if message.contains(&format!("'{}'", failed.source())))
+            && all.iter().all(|(_, it)| *it.target_element_id != *event.id)
+    })
+}
+
+/// Creates the next timer of a start event after one was due, if it repeats. Returns why it stalls.
 pub(crate) fn create_next_without_instance(
     p: &mut Processing,
     model: &TimerModel,
     timer: &values::Timer,
     environment: &Environment,
-) -> Result<()> {
-    if !comes_again(timer) {
-        return Ok(());
-    }
-    let next = value_without_instance(model, environment).and_then(|value| {
-        schedule_next(model, value.as_ref(), timer, p.now(), &p.config.time_zone)
-    });
-    // The time was evaluated during the deployment. One that depends on the clock may still fail
-    // here; the timer then ends.
-    if let Ok(Some(next)) = next {
-        set(p, timer.clone(), next)?;
-    }
-    Ok(())
-}
-
-fn comes_again(timer: &values::Timer) -> bool {
-    timer.repetitions == Cycle::INFINITE || timer.repetitions > 1
-}
-
-fn schedule_next(
-    model: &TimerModel,
-    value: Option<&Value>,
-    timer: &values::Timer,
-    now: i64,
-    zone: &TimeZone,
-) -> Times<Option<Schedule>> {
-    let TimerModel::Cycle(source) = model else {
+) -> Result<Option<String>> {
+    let (TimerModel::Cycle(source), Some(rest)) = (model, remainder(timer)) else {
         return Ok(None);
     };
-    let repetitions = match timer.repetitions {
-        Cycle::INFINITE => Cycle::INFINITE,
-        repetitions => repetitions - 1,
-    };
-    let planned = timer.planned_date.unwrap_or(timer.due_date);
-    let due_date = cycle(source, value)?.next_due(planned, now, zone);
-    Ok(due_date.map(|due_date| Schedule {
-        due_date,
-        repetitions,
-    }))
+    let cycle =
+        value_without_instance(model, environment).and_then(|value| cycle(source, value.as_ref()));
+    set_next(p, cycle.as_ref().ok(), rest)?;
+    Ok(cycle.err())
 }
 
 /// Writes TIMER CANCELED for an owner's timers of the selected events.

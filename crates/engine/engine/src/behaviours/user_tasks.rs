@@ -15,6 +15,7 @@ use crate::behaviours::{expressions, jobs, task_listeners};
 use crate::instances::ElementInstance;
 use crate::json::{ObjectBuilder, string};
 use crate::processing::{Processing, Result};
+use crate::tables::identity;
 
 /// The type of all jobs that represent user tasks.
 const JOB_TYPE: &str = "io.camunda.zeebe:userTask";
@@ -62,7 +63,8 @@ pub(crate) fn evaluate(
     Ok(Properties {
         assignee: assignee(p, scope, model)?,
         candidate_groups: optional(model.candidate_groups.as_ref(), |list| {
-            candidates(p, scope, list)
+            let names = candidates(p, scope, list)?;
+            Ok(group_ids(p, names)?)
         })?,
         candidate_users: optional(model.candidate_users.as_ref(), |list| {
             candidates(p, scope, list)
@@ -108,6 +110,23 @@ fn candidates(p: &mut Processing, scope: Key, list: &Candidates) -> Step<Vec<Arc
         ))),
     });
     names.collect()
+}
+
+/// Replaces the names of groups by their ids, which permissions compare.
+fn group_ids(p: &mut Processing, mut groups: Vec<Arc<str>>) -> Result<Vec<Arc<str>>> {
+    if !p.config.rules.resolves_group_names {
+        return Ok(groups);
+    }
+    let head = identity::head(p.txn)?;
+    if p.remembered.group_ids.0 != head {
+        p.remembered.group_ids = (head, identity::groups_by_name(p.txn)?);
+    }
+    for group in &mut groups {
+        if let Some(id) = p.remembered.group_ids.1.get(&**group) {
+            *group = id.as_str().into();
+        }
+    }
+    Ok(groups)
 }
 
 /// Evaluates a date-time; `None` if the expression's result is null or empty.
@@ -214,7 +233,9 @@ pub(crate) fn evaluate_migrated(
     });
     Ok(Properties {
         assignee: assignee(p, migrated.key, target)?,
-        candidate_groups: names("candidateGroups"),
+        candidate_groups: names("candidateGroups")
+            .map(|names| group_ids(p, names))
+            .transpose()?,
         candidate_users: names("candidateUsers"),
         due_date: text("dueDate"),
         follow_up_date: text("followUpDate"),

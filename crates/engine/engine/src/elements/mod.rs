@@ -113,6 +113,15 @@ pub(crate) fn complete(p: &mut Processing, instance: &ElementInstance) -> Step<(
     stop_if_oversized(p)?;
     if listeners::at_beginning(instance) {
         bring_out(p, instance)?;
+        // Its work is done, so nothing interrupts it while its listeners run.
+        if instance
+            .element()
+            .listeners_at(ListenerEvent::End)
+            .next()
+            .is_some()
+        {
+            subscriptions::close(p, instance)?;
+        }
     }
     if listeners::begin_next(p, instance, ListenerEvent::End)? {
         return Ok(());
@@ -170,6 +179,10 @@ fn bring_out_trigger(p: &mut Processing, instance: &ElementInstance) -> Step<()>
 fn leave(p: &mut Processing, instance: &ElementInstance) -> Step<()> {
     match &instance.element().kind {
         ElementKind::Process(_) => process::leave(p, instance),
+        ElementKind::StartEvent(_) => {
+            subscriptions::open_deferred(p, instance.flow_scope_key)?;
+            lifecycle::completed(p, instance)
+        }
         ElementKind::EventBasedGateway(_) => event_based_gateway::leave(p, instance),
         ElementKind::EndEvent(EndEvent::Terminate) => {
             terminate_end_event::leave(p, instance).map_err(Stop::from)

@@ -1,7 +1,5 @@
-//! Start events. A triggered one propagates the trigger's variables; in an event sub-process they
-//! stay local unless they are mapped.
-
-use skep_bpmn::model::ElementKind;
+//! Start events. A triggered one propagates the trigger's variables, unless it has output
+//! mappings.
 
 use crate::behaviours::incidents::Step;
 use crate::behaviours::{events, lifecycle, mappings, variables};
@@ -20,13 +18,7 @@ pub(crate) fn activate(p: &mut Processing, instance: &ElementInstance) -> Step<(
 
 pub(crate) fn bring_out(p: &mut Processing, instance: &ElementInstance) -> Step<()> {
     if !mappings::outputs(p, instance)? {
-        let scope = p.existing_instance(instance.flow_scope_key)?;
-        if matches!(scope.element().kind, ElementKind::EventSubProcess(_)) {
-            let document = own_variables(p, instance)?;
-            variables::merge_local(p, scope.key, document)?;
-        } else {
-            propagate_own_variables(p, instance)?;
-        }
+        propagate_own_variables(p, instance)?;
     }
     Ok(())
 }

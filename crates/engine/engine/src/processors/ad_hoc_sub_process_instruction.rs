@@ -58,11 +58,7 @@ fn check(
             "{lead} it is not active."
         )));
     }
-    if ad_hoc::has_duplicates(&value.activate_elements) {
-        return Err(Rejection::invalid_argument(format!(
-            "{lead} duplicate activities were given."
-        )));
-    }
+
     let model = ad_hoc::model(sub_process).expect("it was found to be an ad-hoc sub-process");
     ad_hoc::check(sub_process, model, &value.activate_elements)
 }

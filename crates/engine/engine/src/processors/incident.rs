@@ -3,8 +3,9 @@
 use skep_protocol::values::{self, IncidentErrorType};
 use skep_protocol::{Command, IncidentIntent, Key, ProcessInstanceIntent, Rejection};
 
-use crate::behaviours::{banned, conditions};
-use crate::behaviours::{incidents as behaviour, jobs as jobs_behaviour, task_listeners};
+use crate::behaviours::{
+    banned, conditions, incidents as behaviour, jobs as jobs_behaviour, task_listeners, timers,
+};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::ElementState;
@@ -73,8 +74,11 @@ fn resolve_of_element(
     incident: values::Incident,
 ) -> Result<()> {
     let instance = p.existing_instance(Key(incident.element_instance_key))?;
+    let message = incident.error_message.clone();
     answer(p, command, incident);
-    repeat(p, &instance)
+    repeat(p, &instance)?;
+    let step = timers::resume_cycles(p, &instance, &message);
+    behaviour::raise_if_stopped(p, &instance, step).map(drop)
 }
 
 fn answer(p: &mut Processing, command: &Command, incident: values::Incident) {
@@ -97,6 +101,8 @@ fn repeat(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
             return conditions::retry(p, instance);
         }
     };
+    p.instances
+        .change(instance.key, |instance| instance.listeners_done = 0);
     p.follow_up(Command::new(instance.key, intent, instance.value()));
     Ok(())
 }

@@ -17,16 +17,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use skep_bpmn::model::{Element, ElementIndex, INNER_INSTANCE, Process};
-use skep_protocol::values;
 use skep_protocol::{
     Command, IncidentIntent, JobIntent, Key, ProcessInstanceIntent, ProcessInstanceMigrationIntent,
-    RecordValue, Rejection, UserTaskIntent, VariableIntent,
+    RecordValue, Rejection, UserTaskIntent, VariableIntent, values,
 };
 
-use crate::behaviours::banned;
 use crate::behaviours::user_tasks::Properties;
 use crate::behaviours::{
-    agents, business_ids, deletions, instance_tree, jobs as job_behaviour, message_starts,
+    agents, banned, business_ids, deletions, instance_tree, jobs as job_behaviour, message_starts,
 };
 use crate::definitions::Definition;
 use crate::instances::ElementInstance;
@@ -41,6 +39,8 @@ struct Migration {
     mapping: BTreeMap<String, String>,
     /// The tasks that replace jobs, by element instance.
     new_tasks: BTreeMap<Key, Properties>,
+    /// The compensation subscriptions, by active scope.
+    compensations: BTreeMap<Key, Vec<compensations::Planned>>,
 }
 
 impl Migration {
@@ -143,12 +143,17 @@ fn check(
         target,
         mapping,
         new_tasks: BTreeMap::new(),
+        compensations: BTreeMap::new(),
     };
     let instances = instance_tree::all(p, root)?;
     for instance in &instances {
         if let Err(rejection) = checks::instance(p, root, instance, &migration)? {
             return Ok(Err(rejection));
         }
+        match compensations::plan(p, &migration, instance)? {
+            Ok(plan) => migration.compensations.insert(instance.key, plan),
+            Err(rejection) => return Ok(Err(rejection)),
+        };
         match tasks::prepare(p, &migration, instance)? {
             Ok(task) => migration
                 .new_tasks
@@ -207,7 +212,7 @@ fn migrate_instance(
     }
     migrate_incident(p, &instance, instance.key)?;
     migrate_variables(p, &instance)?;
-    compensations::migrate(p, migration, before, &instance)?;
+    compensations::migrate(p, migration, before.key);
     subscriptions::migrate(p, migration, before, &instance)?;
     joins::migrate(p, migration, before, &instance)
 }

@@ -129,6 +129,9 @@ pub struct StoredElementInstance {
     /// Only if it is traced: when it began, in epoch milliseconds.
     #[prost(int64, tag = "41")]
     pub started_at: i64,
+    /// For a scope: whether its subscriptions are still to be opened, after its start event.
+    #[prost(bool, tag = "42")]
+    pub subscribes_later: bool,
 }
 
 /// What a client has given to a new process instance beside variables. Every element instance has a

@@ -1,10 +1,12 @@
 //! The directory: its version, its entries by path, and its latest changes by version. All
 //! partitions have the same.
 
+use std::collections::BTreeMap;
+
 use prost::Message;
 use skep_identity::Directory;
 use skep_identity::limits::{DELTAS_KEPT, PAGE_BYTES};
-use skep_protocol::values::{Identity, IdentityDelta, IdentityHead};
+use skep_protocol::values::{Identity, IdentityDelta, IdentityEntry, IdentityHead, IdentityKind};
 use skep_state::{Read, StateError, TableKey, Txn, Visit};
 
 use super::{decode, delete, prefix, put, read, scan, scan_range};
@@ -60,6 +62,30 @@ pub fn load(state: &dyn Read) -> Result<Directory, StateError> {
         },
     )?;
     Ok(directory)
+}
+
+/// The id of each group by its name. Names that are ambiguous or are a group's id are left out,
+/// since a guess could show a task to the wrong people.
+pub(crate) fn groups_by_name(state: &dyn Read) -> Result<BTreeMap<String, String>, StateError> {
+    let kind = IdentityKind::Group as i32;
+    let (from, to) = (by_path(&kind.to_string()), by_path(&(kind + 1).to_string()));
+    let mut found = BTreeMap::new();
+    scan_range(state, from.as_bytes(), to.as_bytes(), |key, value| {
+        let entry: IdentityEntry = decode(key, value)?;
+        if !entry.is_membership() {
+            found.insert(entry.id.clone(), None);
+            found
+                .entry(entry.name)
+                .and_modify(|id| *id = None)
+                .or_insert(Some(entry.id));
+        }
+        Ok(Visit::Next)
+    })?;
+    found.remove("");
+    Ok(found
+        .into_iter()
+        .filter_map(|(name, id)| Some((name, id?)))
+        .collect())
 }
 
 /// Answers a query with the changes since its version or, if those are not kept, with a page.

@@ -45,6 +45,7 @@ pub mod purge;
 pub(crate) mod retry_backoffs;
 pub mod returned;
 pub(crate) mod signal_subscriptions;
+pub(crate) mod start_timer_progress;
 pub mod suspensions;
 pub mod taken_sequence_flows;
 pub mod task_transitions;
@@ -314,6 +315,8 @@ tables! {
         pub const SUSPENDED_INSTANCES: u8 = 94;
         /// What waits until a process instance is resumed: (process instance, kind, position or key).
         pub const WAITING_FOR_RESUMPTION: u8 = 95;
+        /// Progress of the timer start events of superseded versions: (process id, times).
+        pub const START_TIMER_PROGRESS: u8 = 151;
     }
 }
 

@@ -70,14 +70,18 @@ pub struct Asked {
     /// The user's name, or the client's id.
     #[prost(string, tag = "4")]
     pub actor_id: String,
+    /// The MCP tool through which it was sent.
+    #[prost(string, optional, tag = "5")]
+    pub tool: Option<String>,
 }
 
 impl Asked {
     /// Who has sent the request, if clients have to say it.
     pub fn actor(&self) -> Option<Actor> {
-        (!self.actor_id.is_empty()).then(|| Actor {
+        (!self.actor_id.is_empty() || self.tool.is_some()).then(|| Actor {
             kind: self.actor_kind(),
             id: self.actor_id.clone(),
+            tool: self.tool.clone(),
         })
     }
 }

@@ -44,6 +44,7 @@ pub(crate) fn put_record(
     timeline: TimelineName,
 ) {
     let record = exported.record;
+    let tool = record.actor.as_ref().and_then(|it| it.tool.as_deref());
     let rejection = record.rejection.as_ref();
     let rejection_type = rejection.map_or("NULL_VAL", |rejection| rejection.rejection_type.name());
     let reason = rejection.map_or("", |Rejection { reason, .. }| reason);
@@ -67,8 +68,8 @@ pub(crate) fn put_record(
             .number("operationReference", record.operation_reference.0)
             .number("batchOperationReference", -1)
             .document("agent", "null")
-            .text("requestChannelType", "NULL_VAL")
-            .text("requestToolName", "")
+            .text("requestChannelType", tool.map_or("NULL_VAL", |_| "MCP"))
+            .text("requestToolName", tool.unwrap_or_default())
             .object("value", |object| {
                 put_value(object, &record.value, record.key);
                 hierarchy::put(object, record);

@@ -376,6 +376,7 @@ fn nothing_of_a_record_shows_in_the_next_of_its_type() {
         let actor = Actor {
             kind: ActorKind::User,
             id: "ann".to_owned(),
+            tool: None,
         };
         let full = Record {
             record_type: RecordType::CommandRejection,

@@ -1,5 +1,5 @@
 //! The audit log: a line for each command with which somebody intervenes or begins something.
-//! Reports of workers are none.
+//! Reports of workers are none, except for the completion of a job-based user task.
 //!
 //! Most commands are known from the event that they lead to. Cancellations and resolutions have
 //! none of their own: their lines begin with the command, and a rejection changes them. Commands
@@ -83,6 +83,9 @@ const fn of_intent(intent: Intent) -> Option<Operation> {
             | JobIntent::TimeoutUpdated
             | JobIntent::PriorityUpdated,
         ) => const { resource("UPDATE", "JOB") },
+        Intent::Job(JobIntent::Completed) => {
+            const { Some(operation("COMPLETE", "JOB", "USER_TASKS")) }
+        }
         Intent::RetryBackoff(RetryBackoffIntent::Updated) => const { resource("UPDATE", "JOB") },
         Intent::RetryBackoff(RetryBackoffIntent::Deleted) => const { resource("DELETE", "JOB") },
         Intent::Deployment(_) => const { resource("CREATE", "RESOURCE") },
@@ -213,6 +216,9 @@ fn is_of_client(fold: &Fold, record: &Record) -> bool {
     let here = i64::from(fold.exported.partition.0);
     match &record.value {
         RecordValue::Deployment(_) | RecordValue::RetryBackoff(_) => record.key.partition() == here,
+        RecordValue::Job(job) if record.intent == JobIntent::Completed.into() => {
+            &*job.job_type == "io.camunda.zeebe:userTask"
+        }
         // The other changes of an update have events of their own.
         RecordValue::Job(job) if record.intent == JobIntent::Updated.into() => job.skips_back_off(),
         RecordValue::ResourceDeletion(deletion) => !deletion.is_distributed,
@@ -272,6 +278,10 @@ fn add(fold: &mut Fold, line: i64, operation: Operation, result: i64) -> Result<
     }
     if let Some(actor) = &record.actor {
         set_actor(&mut row, actor.kind.name(), &actor.id);
+        if let Some(tool) = &actor.tool {
+            row.set_text(Column::InboundChannelType, "MCP")
+                .set_text(Column::InboundChannelToolName, tool);
+        }
     }
     set_or_clear(&mut row, Column::EntityDescription, &about.description);
     set_special(&mut row, about.key, record);
@@ -375,7 +385,7 @@ fn as_given(operation: Operation, record: &Record) -> Operation {
 
 fn set_actor(row: &mut Row<'_>, kind: &str, id: &str) {
     set_or_clear(row, Column::ActorId, id);
-    if let Some(kind) = enums::index_of(enums::ACTOR_TYPE, kind) {
+    if let Some(kind) = enums::index_of(enums::ACTOR_TYPE, kind).filter(|_| !id.is_empty()) {
         row.set(Column::ActorType, kind);
     }
 }
@@ -486,7 +496,7 @@ fn batch_type(fold: &mut Fold, operation: i64) -> Result<Option<i64>> {
     Ok(row.and_then(|row| row.number(BatchOperationColumn::Type)))
 }
 
-/// Names the batch operation in the entry of an item's command. That entry was written between the
+/// Names the batch operation and its actor in the entry of an item's command. That entry was written between the
 /// command to execute the item and the current record, which ends it.
 pub(super) fn attribute_to_batch(fold: &mut Fold, item: i64, kind: i64) -> Result<()> {
     let first = row_key(
@@ -496,6 +506,13 @@ pub(super) fn attribute_to_batch(fold: &mut Fold, item: i64, kind: i64) -> Resul
     let (Some(first), Some(end), operation) = (first, fold.row_key(), fold.key()) else {
         return Ok(());
     };
+    let actor = fold
+        .rows
+        .get(Entity::BatchOperation, operation)?
+        .and_then(|row| {
+            row.number(BatchOperationColumn::ActorType)
+                .zip(row.text(BatchOperationColumn::ActorId))
+        });
     for line in (first..end).rev().take(ITEM_RECORDS) {
         if let Some(mut row) = fold.rows.get(Entity::AuditLog, line)? {
             // A rejected command may have no entry.
@@ -505,6 +522,10 @@ pub(super) fn attribute_to_batch(fold: &mut Fold, item: i64, kind: i64) -> Resul
             if row.number(Column::EntityKey) == Some(item) || timer == Some(item) {
                 row.set(Column::BatchOperationKey, operation)
                     .set(Column::BatchOperationType, kind);
+                if let Some((kind, id)) = &actor {
+                    row.set(Column::ActorType, *kind)
+                        .set_text(Column::ActorId, id);
+                }
             }
             break;
         }

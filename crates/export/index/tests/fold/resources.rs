@@ -225,6 +225,7 @@ fn a_client_s_evaluation_is_audited_and_may_fail() {
     let ann = Some(Arc::new(Actor {
         kind: ActorKind::User,
         id: "ann".to_owned(),
+        tool: None,
     }));
     let command = Command::new(Key::NONE, DecisionEvaluationIntent::Evaluate, asked).given_by(ann);
     let _ = world.step(|harness| harness.ask(command));

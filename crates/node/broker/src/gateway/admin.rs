@@ -91,6 +91,13 @@ impl Node for GatewayAdmin {
         .concat()
     }
 
+    fn job_streams(&self) -> Vec<serde_json::Value> {
+        self.metrics
+            .calls
+            .streams
+            .list(&self.router.own.0.to_string())
+    }
+
     fn metrics(&self) -> String {
         let router = &self.router;
         self.metrics.render(&router.view.topology(), &router.stats)

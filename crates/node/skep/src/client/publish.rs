@@ -9,6 +9,7 @@ use crate::{output, text};
 /// Publishes a message. It is sent once, since a retry could correlate it twice.
 pub async fn publish(arguments: &PublishArguments) -> Result<(), Failure> {
     let request = proto::PublishMessageRequest {
+        business_id: None,
         name: arguments.name.clone(),
         correlation_key: arguments.correlation_key.clone().unwrap_or_default(),
         time_to_live: i64::try_from(arguments.ttl.as_millis())

@@ -136,6 +136,20 @@ fn python_client_works_in_two_tenants() {
 }
 
 #[test]
+#[ignore = "needs camunda-orchestration-sdk, which ./test extended installs"]
+fn strict_fields_are_those_of_the_python_client() {
+    let programs = repository().join("tests/clients");
+    let output = python(&Place::without_store(1), programs, "api_fields.py")
+        .output()
+        .unwrap();
+    let listed = repository().join("crates/api/gateway/src/rest/standard_fields.txt");
+    assert_eq!(
+        String::from_utf8(output.stdout).unwrap(),
+        std::fs::read_to_string(listed).unwrap()
+    );
+}
+
+#[test]
 #[ignore = "needs the Python client of MCP, which ./test extended installs"]
 fn mcp_client_uses_every_tool_within_its_rights() {
     let mut place = Place::without_store(2);

@@ -72,6 +72,7 @@ pub(super) fn receive(
     Ok(Asked {
         key: key.0,
         request,
+        tool: actor.and_then(|actor| actor.tool.clone()),
         actor_kind: actor.map_or(0, |actor| actor.kind as i32),
         actor_id: actor.map_or_else(String::new, |actor| actor.id.clone()),
     })

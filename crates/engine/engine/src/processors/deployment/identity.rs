@@ -7,6 +7,7 @@ use skep_bpmn::model;
 use skep_protocol::{Key, values};
 
 use super::resources::{Content, Parsed};
+use crate::behaviours::bindings;
 use crate::behaviours::forms::FormHead;
 use crate::behaviours::linked_resources::ResourceHead;
 use crate::processing::{Processing, Result};
@@ -73,26 +74,29 @@ pub(super) fn identify(
     Ok(identified)
 }
 
-/// Whether all resources equal the latest versions of their definitions.
+/// Whether all resources equal the latest versions of their definitions, and those are bound to
+/// each other as the deployment would bind them.
 fn is_known(p: &Processing, resources: &[(Identity<'_>, &Content)]) -> Result<bool> {
+    let (mut all, mut binds) = (Vec::new(), false);
     for (identity, content) in resources {
-        let known = match content {
+        match content {
             Content::Processes(processes) => {
-                let mut known = true;
                 for process in processes {
-                    known &= same_process(p, identity, process)?.is_some();
+                    all.push(same_process(p, identity, process)?);
+                    binds |= process.elements.iter().any(bindings::is_by_deployment);
                 }
-                known
             }
-            Content::Decisions(model) => same_requirements(p, identity, model.id())?.is_some(),
-            Content::Form(form) => same_form(p, identity, form.id())?.is_some(),
-            Content::Plain(head) => same_plain(p, identity, &head.id)?.is_some(),
-        };
-        if !known {
-            return Ok(false);
+            Content::Decisions(model) => all.push(same_requirements(p, identity, model.id())?),
+            Content::Form(form) => all.push(same_form(p, identity, form.id())?),
+            Content::Plain(head) => all.push(same_plain(p, identity, &head.id)?),
         }
     }
-    Ok(true)
+    let all: Option<Vec<Same>> = all.into_iter().collect();
+    Ok(
+        all.is_some_and(|all| {
+            !binds || all.iter().all(|same| same.deployment == all[0].deployment)
+        }),
+    )
 }
 
 fn same_process(
@@ -115,6 +119,13 @@ fn same_requirements(p: &Processing, identity: &Identity<'_>, id: &str) -> Resul
     let Some(latest) = decisions::latest_requirements(p.txn, &p.tenant, id)? else {
         return Ok(None);
     };
+    // Another graph may have replaced one of its decisions.
+    for decision in decisions::of_requirements(p.txn, latest.key())? {
+        let in_effect = decisions::latest(p.txn, &p.tenant, &decision.decision_id)?;
+        if in_effect.map(|it| it.key()) != Some(Key(decision.decision_key)) {
+            return Ok(None);
+        }
+    }
     let deployed = decisions::requirements(p.txn, latest.key())?;
     let same = deployed.filter(|it| identity.is_of(&it.resource_name, &it.checksum));
     Ok(same.map(|it| Same::new(latest, it.deployment_key)))

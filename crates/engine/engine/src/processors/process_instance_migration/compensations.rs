@@ -1,98 +1,153 @@
 //! Migrates the compensation subscriptions of completed activities.
 //!
 //! A subscription is kept if its activity or compensation event is mapped, and the target has a
-//! handler for it. All others are deleted.
+//! handler for it. The completed scopes around it follow. All others are deleted.
 
-use skep_bpmn::model::{Element, ElementIndex, ElementKind, Trigger};
-use skep_protocol::{CompensationSubscriptionIntent as Intent, Key, values};
+use skep_bpmn::model::{Element, ElementIndex, ElementKind, Process, Trigger};
+use skep_protocol::{CompensationSubscriptionIntent as Intent, Key, Rejection, values};
 
-use super::Migration;
+use super::{Checked, Migration};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 use crate::tables::compensation_subscriptions as subscriptions;
 
-/// Migrates the compensation subscriptions of a scope, and of the scopes that have completed in it.
-pub(super) fn migrate(
+/// A subscription, and what becomes of it.
+pub(super) struct Planned {
+    key: Key,
+    subscription: values::CompensationSubscription,
+    /// The place of its completed scope in the plan.
+    parent: Option<usize>,
+    /// Its activity in the target; `None` if it is deleted.
+    target: Option<ElementIndex>,
+}
+
+/// Plans the subscriptions of a scope, and of the scopes that have completed in it.
+pub(super) fn plan(
     p: &mut Processing,
     migration: &Migration,
     before: &ElementInstance,
-    instance: &ElementInstance,
-) -> Result<()> {
-    if !before.process.has_compensation {
-        return Ok(());
-    }
-    let mut scopes = vec![(instance.key, true)];
-    while let Some((scope, is_kept)) = scopes.pop() {
+) -> Result<Checked<Vec<Planned>>> {
+    let mut plan = Vec::new();
+    let mut scopes = Vec::from_iter(
+        before
+            .process
+            .has_compensation
+            .then_some((before.key, None)),
+    );
+    while let Some((scope, parent)) = scopes.pop() {
         p.remembered.forget_compensation_cursors(scope);
         for key in subscriptions::of_scope(p.txn, scope)? {
             let Some(subscription) = subscriptions::get(p.txn, key)? else {
                 continue;
             };
-            let successor = successor(migration, before, &subscription).filter(|_| is_kept);
-            if subscription.compensation_handler_id.is_empty() {
-                let inside = Key(subscription.compensable_activity_instance_key);
-                scopes.push((inside, successor.is_some()));
-            }
-            match successor {
-                Some(successor) => subscriptions::update(p.txn, key, &successor),
-                None => {
-                    subscriptions::delete(p.txn, key, &subscription);
-                    p.event(key, Intent::Deleted, subscription);
+            let target = if subscription.compensation_handler_id.is_empty() {
+                scopes.push((
+                    Key(subscription.compensable_activity_instance_key),
+                    Some(plan.len()),
+                ));
+                None
+            } else {
+                match compensated(migration, before, &subscription.compensable_activity_id) {
+                    Ok(target) => target,
+                    Err(rejection) => return Ok(Err(rejection)),
                 }
-            }
+            };
+            plan.push(Planned {
+                key,
+                subscription,
+                parent,
+                target,
+            });
         }
     }
-    Ok(())
+    for at in (0..plan.len()).rev() {
+        if let (Some(parent), Some(target)) = (plan[at].parent, plan[at].target) {
+            let id = |at: usize| &plan[at].subscription.compensable_activity_id;
+            // A multi-instance body has the id of its repetitions.
+            plan[parent].target = match id(parent) == id(at) {
+                true => Some(target),
+                false => migration.target.element(target).flow_scope,
+            };
+        }
+    }
+    Ok(Ok(plan))
 }
 
-fn successor(
+/// Carries out the plan of a scope.
+pub(super) fn migrate(p: &mut Processing, migration: &Migration, scope: Key) {
+    let process = &migration.target;
+    for planned in migration.compensations.get(&scope).into_iter().flatten() {
+        let mut subscription = planned.subscription.clone();
+        let Some(target) = planned.target.map(|index| process.element(index)) else {
+            subscriptions::delete(p.txn, planned.key, &subscription);
+            p.event(planned.key, Intent::Deleted, subscription);
+            continue;
+        };
+        subscription.process_definition_key = process.key.0;
+        subscription.compensable_activity_id = target.id.to_string();
+        if !subscription.compensation_handler_id.is_empty()
+            && let Some((_, handler)) = compensation_of(process, target)
+        {
+            subscription.compensation_handler_id = handler.id.to_string();
+        }
+        subscriptions::update(p.txn, planned.key, &subscription);
+    }
+}
+
+/// The target of a completed activity, if it can be compensated there.
+fn compensated(
     migration: &Migration,
     before: &ElementInstance,
-    subscription: &values::CompensationSubscription,
-) -> Option<values::CompensationSubscription> {
-    let activity = before
-        .process
-        .element_by_id(&subscription.compensable_activity_id)?;
-    let mut moved = subscription.clone();
-    moved.process_definition_key = migration.target.key.0;
-    let target = if subscription.compensation_handler_id.is_empty() {
-        migration
-            .target_of(activity)
-            .filter(|target| target.scope().is_some() || target.multi_instance.is_some())?
-    } else {
-        let (target, handler) = compensated(migration, before, activity)?;
-        moved.compensation_handler_id = handler.id.to_string();
-        target
+    id: &str,
+) -> Checked<Option<ElementIndex>> {
+    let (source, target) = (&before.process, &migration.target);
+    let activity = source.element_by_id(id);
+    let Some((event, _)) = activity.and_then(|it| compensation_of(source, it)) else {
+        return Ok(None);
     };
-    moved.compensable_activity_id = target.id.to_string();
-    Some(moved)
-}
-
-/// The target of a completed activity, with its compensation handler.
-fn compensated<'m>(
-    migration: &'m Migration,
-    before: &ElementInstance,
-    activity: &Element,
-) -> Option<(&'m Element, &'m Element)> {
-    let events = activity.boundary_events.iter();
-    let mut events = events.map(|&event| before.process.element(event));
-    let own = events.find(|event| matches!(event.trigger(), Some(Trigger::Compensation(_))))?;
-    let by_event = migration.target_of(own).and_then(attached_to);
-    let target = match by_event {
-        Some(activity) => migration.target.element(activity),
-        None => migration.target_of(activity)?,
+    let lead = format!(
+        "Expected to migrate process instance '{}' but the compensation event '{}' of the completed activity '{id}'",
+        before.process_instance_key, event.id
+    );
+    let found = match (
+        migration.mapped(&event.id),
+        migration.target_of(event).map(|it| &it.kind),
+    ) {
+        (_, Some(ElementKind::BoundaryEvent(mapped)))
+            if matches!(mapped.trigger, Trigger::Compensation(_)) =>
+        {
+            Some(mapped.attached_to)
+        }
+        (Some(mapped), _) => {
+            return Err(Rejection::invalid_argument(format!(
+                "{lead} is mapped to '{mapped}', which is no compensation boundary event. Map it to one, or remove the mapping to drop the compensation."
+            )));
+        }
+        (None, _) => activity
+            .and_then(|it| migration.target_of(it))
+            .filter(|it| compensation_of(target, it).is_some())
+            .map(|it| it.index),
     };
-    let mut events = target.boundary_events.iter();
-    let handler = events.find_map(|&event| match migration.target.element(event).trigger() {
-        Some(Trigger::Compensation(handler)) => Some(*handler),
-        _ => None,
-    })?;
-    Some((target, migration.target.element(handler)))
-}
-
-fn attached_to(event: &Element) -> Option<ElementIndex> {
-    match &event.kind {
-        ElementKind::BoundaryEvent(boundary) => Some(boundary.attached_to),
-        _ => None,
+    let depth = source.flow_scopes(event.index).count();
+    if found.is_some_and(|found| target.flow_scopes(found).count() != depth) {
+        return Err(Rejection::invalid_state(format!(
+            "{lead} would change its flow scope. Map it to an event at the same depth, or remove the mapping to drop the compensation."
+        )));
     }
+    Ok(found)
+}
+
+/// The compensation event of an activity, and its handler.
+fn compensation_of<'a>(
+    process: &'a Process,
+    activity: &Element,
+) -> Option<(&'a Element, &'a Element)> {
+    let mut events = activity
+        .boundary_events
+        .iter()
+        .map(|&it| process.element(it));
+    events.find_map(|event| match event.trigger() {
+        Some(Trigger::Compensation(handler)) => Some((event, process.element(*handler))),
+        _ => None,
+    })
 }

@@ -7,7 +7,7 @@ use skep_protocol::{Command, Key, ProcessInstanceIntent, values};
 
 use super::{Possible, is_usable};
 use crate::behaviours::incidents::Step;
-use crate::behaviours::{ad_hoc, lifecycle, variables};
+use crate::behaviours::{ad_hoc, lifecycle, subscriptions, variables};
 use crate::elements;
 use crate::instances::ElementInstance;
 use crate::json::Document;
@@ -212,6 +212,8 @@ pub(super) fn execute(p: &mut Processing, plan: Plan) -> Step<Vec<Vec<i64>>> {
             merge(p, *key, *element, &mut activation.documents)?;
         }
         reopen(p, activation.within)?;
+        // The scope continues without waiting for its start event.
+        subscriptions::open_deferred(p, activation.within)?;
         let mut keys: Vec<i64> = activation
             .around
             .iter()
