@@ -14,6 +14,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -69,6 +70,8 @@ class Broker:
         self.barrier_at: list[int] = []
         self.awaited: set[int] = set()
         self.now = EPOCH_MILLIS
+        self.backups = 0
+        (self.directory / "backups").mkdir()
         self.start()
 
     def environment(self) -> dict[str, str]:
@@ -145,12 +148,43 @@ class Broker:
             raise Failure(f"{method} {path}: {status} {answer}")
         return answer
 
+    def send_in_background(self, method: str, path: str, body: Json, user: str = "admin") -> Future[Answer]:
+        """Returns when the broker has begun with a request, whose answer may wait for later ones."""
+        before = len(self.records)
+        answer = ThreadPoolExecutor(1).submit(self.request, method, path, body, user)
+        wait_for("the request", lambda: answer.done() or (self.read() and len(self.records) > before))
+        return answer
+
+    def back_up_and_restore(self) -> None:
+        """Takes a backup, loses all data, and continues from the backup."""
+        self.backups += 1
+        self.require("POST", "/actuator/backups", {"backupId": self.backups})
+        wait_for("the backup", lambda: "COMPLETED" in self.require("GET", f"/actuator/backups/{self.backups}").values())
+        self.kill()
+        for folder in "data", "records":
+            shutil.rmtree(self.directory / folder)
+        self.offsets.clear()
+        command = [self.program, "restore", f"--backupId={self.backups}"]
+        restore = subprocess.run(command, env=self.environment(), cwd=self.directory, capture_output=True, text=True)
+        if restore.returncode:
+            raise Failure(f"the restore failed: {restore.stdout}{restore.stderr}")
+        self.start()
+        self.settle()
+
+    def upgrade(self, program: str, level: int) -> None:
+        self.process.terminate()
+        self.process.wait()
+        self.program = program
+        self.start()
+        raised = f"partition=1 feature_level={level}"
+        wait_for("the feature level", lambda: raised in (self.directory / "log").read_text())
+
     def pin(self, millis: int) -> None:
         self.now = millis
         self.require("POST", "/actuator/clock/pin", {"epochMilli": millis})
 
     def reset(self) -> None:
-        if self.records:
+        if self.barrier:
             self.require("POST", "/actuator/cluster/purge")
             wait_for("the purge", lambda: not self.require("GET", "/actuator/cluster").get("pendingChange"))
         self.pin(EPOCH_MILLIS)
@@ -187,9 +221,31 @@ class Broker:
                 self.send_barrier(key)
             wait_for("the exporter", self.read)
             # The files of several partitions have no common order.
-            if len(self.records) == (self.barrier_at[0] if self.partitions == 1 else before):
+            if len(self.records) == (self.barrier_at[0] if self.partitions == 1 else before) and not self.is_due():
                 return
         raise Failure("the broker does not become idle")
+
+    def is_due(self) -> bool:
+        """Whether a time has come that the partitions, which poll for it, have not noticed yet."""
+        times: dict[int, int] = {}
+        for record in self.records:
+            key, value = record["key"], record["value"]
+            match record["valueType"], record["intent"]:
+                case "TIMER", "CREATED" | "MIGRATED":
+                    times[key] = value["dueDate"]
+                case "JOB_BATCH", "ACTIVATED":
+                    times.update(zip(value["jobKeys"], (job["deadline"] for job in value["jobs"]), strict=True))
+                case "JOB", "FAILED":
+                    times[key] = value["recurringTime"]
+                case "JOB", "TIMEOUT_UPDATED" | "UPDATED" | "MIGRATED":
+                    times[key] = value["deadline"]
+                case "MESSAGE", "PUBLISHED":
+                    times[key] = value["deadline"] + 1
+                case "JOB" | "MESSAGE", _ if record["recordType"] == "EVENT":
+                    times.pop(key, None)
+                case "TIMER" | "SECRET_REFERENCE", _:
+                    times.pop(key, None)
+        return any(0 < due <= self.now for due in times.values())
 
     def send_barrier(self, key: int) -> None:
         wait_for("a partition", lambda: self.request("POST", f"/v2/incidents/{key}/resolution", {})[0] == 404)

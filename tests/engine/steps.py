@@ -2,7 +2,7 @@
 
 import json
 import re
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future
 from datetime import datetime
 
 from broker import Answer, Broker, Failure, Json, form, wait_for
@@ -83,8 +83,8 @@ class Key(str):
 
 
 class Run:
-    def __init__(self, broker: Broker) -> None:
-        self.broker = broker
+    def __init__(self, broker: Broker, program: str) -> None:
+        self.broker, self.program = broker, program
         self.pending: dict[str, Future[Answer]] = {}
         self.expectations = 0
 
@@ -152,6 +152,8 @@ class Run:
         if verb == "clock":
             span = re.fullmatch(r"(\d+)(ms|[smhd])", subject)
             self.broker.pin(self.broker.now + int(span[1]) * UNITS[span[2]] if span else millis(subject))
+        elif verb == "upgrade":
+            self.broker.upgrade(self.program, subject)
         else:
             self.send(verb, subject, options)
         self.broker.settle()
@@ -160,11 +162,7 @@ class Run:
         expected = {name: body.pop(name) for name in ("status", "answer") if name in body}
         self.expectations += len(expected)
         user, name, waits = body.pop("user", "admin"), body.pop("as", ""), body.pop("background", False)
-        before = len(self.broker.records)
-        request = self.request(verb, subject, body)
-        answer = self.pending[name] = ThreadPoolExecutor(1).submit(self.broker.request, *request, user)
-        if waits:
-            wait_for("the request", lambda: answer.done() or (self.broker.read() and len(self.broker.records) > before))
+        self.pending[name] = self.broker.send_in_background(*self.request(verb, subject, body), user)
         if expected or not waits:
             self.expect_answered(name, **expected)
 
@@ -195,6 +193,10 @@ class Run:
             raise Failure(f"expected {status or 'success'}, found {found} {str(body)[:2000]}")
         if answer is not None:
             expect(answer, body["detail"] if status and isinstance(answer, str) else body)
+
+    def expect_until(self, pattern: str) -> None:
+        wait_for(pattern, lambda: self.broker.read() and bool(self.select(pattern)))
+        self.broker.settle()
 
     def expect_active(self, expected: list[str]) -> None:
         values = [record["value"] for record in self.broker.active_elements()]

@@ -254,3 +254,203 @@
       hike: throw out:photo==1
       swim: throw out:photo==2
   steps: [*both, {variables: {p: {plan: [hike, swim], album: [1, 2]}}}]
+
+- rule: Each run of an event sub-process contributes an output, and the active elements continue.
+  model: &garage4 |
+    start -> repair -> bill
+    repair: adHocSubProcess adHoc.activeElementsCollection==todo adHoc.outputCollection=costs adHoc.outputElement==cost
+      weld
+      paint
+      extra: eventSubProcess
+        asked: start message=extra key='="k"' nonInterrupting
+  steps:
+    - &welding4 {create: p, variables: {todo: [weld]}}
+    - {publish: extra, variables: {cost: 5}}
+    - {publish: extra, variables: {cost: 7}}
+    - {complete: weld, variables: {cost: 90}}
+    - variables: {p: {todo: [weld], cost: 7, costs: [5, 7, 90]}}
+    - active: [p, bill]
+
+- rule: An event sub-process completes a sub-process that has no active elements and no condition.
+  model: *garage4
+  steps: [{create: p, variables: {todo: []}}, {publish: extra}, {active: [p, bill]}]
+
+- rule: An output collection that is no list is an incident of the inner instance, until it is replaced.
+  model: *garage4
+  steps:
+    - *welding4
+    - {set: repair, variables: {costs: null}}
+    - {complete: weld, variables: {cost: 90}}
+    - incidents: [repair#innerInstance EXTRACT_VALUE_ERROR]
+    - {set: repair, variables: {costs: [1]}}
+    - resolve: ''
+    - variables: {p: {todo: [weld], costs: [1, 90]}}
+
+- rule: A worker gets a new job after an event sub-process, with its output.
+  model: &foreman4 |
+    start -> repair -> bill
+    repair: adHocSubProcess job=plan header:bay=2 in:hours==0 adHoc.outputCollection=costs adHoc.outputElement==cost
+      weld
+      paint: job out:colour==part.colour
+      extra: eventSubProcess
+        asked: start message=extra key='="k"' nonInterrupting
+    hopeless: boundary on=repair error=rust
+  steps:
+    - create: p
+    - {publish: extra, variables: {cost: 5}}
+    - {complete: plan#1, status: 404}
+    - {activate: plan, answer: {jobs: [{kind: AD_HOC_SUB_PROCESS, customHeaders: {bay: '2'}, variables: {costs: [5]}}]}}
+
+- rule: A worker's error ends the active elements, and discards the outputs.
+  model: *foreman4
+  steps:
+    - create: p
+    - &three4 {complete: plan,
+        result: {type: adHocSubProcess, activateElements: [&weld4 {elementId: weld}, *weld4, *weld4]}}
+    - &welded4 {complete: weld, variables: {cost: 90}}
+    - {throw: plan, errorCode: rust}
+    - order: [weld TERMINATED, repair TERMINATED, hopeless COMPLETED, p COMPLETED]
+    - variables: {p: {}}
+
+- rule: A worker cannot both activate elements and complete the sub-process.
+  model: *foreman4
+  steps:
+    - create: p
+    - {complete: plan, status: 400,
+        result: {type: adHocSubProcess, isCompletionConditionFulfilled: true, activateElements: [*weld4]}}
+    - jobs: [plan]
+
+- rule: The variables of an activation stay in its inner instance, and new results reach the instance.
+  model: *foreman4
+  steps:
+    - create: p
+    - {complete: plan, result: {type: adHocSubProcess, activateElements: [
+        {elementId: paint, variables: {part: {colour: red}, cost: 3}}, {elementId: weld, variables: {part: door}}]}}
+    - complete: paint
+    - {complete: weld, variables: {part: hinge, seams: 2}}
+    - {complete: plan, result: &done4 {type: adHocSubProcess, isCompletionConditionFulfilled: true}}
+    - variables: {p: {colour: red, seams: 2, costs: [3, null]}}
+
+- rule: A worker can reset the output collection between its rounds.
+  model: *foreman4
+  steps:
+    - create: p
+    - *three4
+    - *welded4
+    - {complete: plan, variables: {costs: [], hours: 2, round: 2}}
+    - {complete: weld, variables: {cost: 10}}
+    - {activate: plan, answer: {jobs: [{variables: {costs: [10], hours: 2}}]}}
+    - variables: {p: {round: 2}}
+
+- rule: A worker's result that equals an input of the sub-process reaches the instance.
+  model: *foreman4
+  steps:
+    - create: p
+    - {complete: plan, variables: {hours: 0}, result: *done4}
+    - variables: {p: {hours: 0, costs: []}}
+
+- rule: An element's result that equals an input of the sub-process reaches the instance.
+  model: *foreman4
+  steps: [{create: p}, *three4, {complete: weld, variables: {hours: 0}}, {variables: {p: {hours: 0}}}]
+
+- rule: A worker's wish to cancel has no effect without an activation or a completion.
+  model: *foreman4
+  steps:
+    - create: p
+    - *three4
+    - *welded4
+    - {complete: plan, result: {type: adHocSubProcess, isCancelRemainingInstances: true}}
+    - jobs: [weld, weld]
+
+- rule: After a worker's completion, the next element that ends cancels the others.
+  model: *foreman4
+  steps: [{create: p}, *three4, *welded4, {complete: plan, result: *done4}, *welded4, {jobs: [bill]}]
+
+- rule: Outputs of the sub-process keep back neither its output collection nor its worker's variables.
+  model: |
+    start -> repair
+    repair: adHocSubProcess job=plan adHoc.outputCollection=costs adHoc.outputElement==cost out:total==sum(costs)
+      weld
+  steps:
+    - create: p
+    - *three4
+    - *welded4
+    - {complete: plan, variables: {note: ok}, result: {<<: *done4, isCancelRemainingInstances: true}}
+    - variables: {p: {costs: [90], total: 90, note: ok}}
+
+- rule: An input can fill the output collection, and an output can replace it.
+  model: |
+    start -> repair
+    repair: adHocSubProcess in:costs==[5] out:costs==sum(costs)
+      <zeebe:adHoc activeElementsCollection="=todo" outputCollection="costs" outputElement="=cost"/>
+      weld
+  steps: [*welding4, *welded4, {variables: {p: {todo: [weld], costs: 95}}}]
+
+- rule: The completion condition sees the new output, but not the variables of the inner instance.
+  model: |
+    start -> repair -> bill
+    repair: adHocSubProcess completionCondition='=cost != null or sum(costs) > 100'
+      <zeebe:adHoc activeElementsCollection="=todo" outputCollection="costs" outputElement="=cost"/>
+      weld
+  steps: [{create: p, variables: {todo: [weld, weld, weld]}}, *welded4, {jobs: [weld, weld]}, *welded4, {jobs: [bill]}]
+
+- rule: The output collection of a multi-instance ad-hoc sub-process can be the output element of the loop.
+  model: |
+    start -> repair
+    repair: adHocSubProcess each==[1,2] collect==costs into=all
+      <zeebe:adHoc activeElementsCollection="=todo" outputCollection="costs" outputElement="=cost"/>
+      weld
+  steps:
+    - *welding4
+    - *welded4
+    - {complete: weld, variables: {cost: 10}}
+    - variables: {p: {todo: [weld], costs: [10], all: [[90], [10]]}}
+
+- rule: Gateways, events and sub-processes without an incoming flow can be activated.
+  model: |
+    start -> repair
+    repair: adHocSubProcess adHoc.activeElementsCollection==todo
+      xor -> weld
+      and -> sand
+      dry: catch duration=PT1H
+      dry -> polish
+      body: adHocSubProcess adHoc.activeElementsCollection='=["paint"]'
+        paint
+  steps:
+    - {create: p, variables: {todo: [xor, and, dry, body]}}
+    - clock: 1h
+    - jobs: [weld, sand, polish, paint]
+
+- rule: Parameters are found anywhere in an input, with named arguments in any order.
+  model: |
+    start -> repair
+    repair: adHocSubProcess job=plan
+      weld: job in:a='={b: [2 * number(fromAi(options: {loose: true}, type: "integer", value: order.seams))]}'
+      paint: job in:a='="#" + fromAi(tone, "Tone", "array", {"items": {enum: ["a", 2]}})' out:b==fromAi(gloss)
+  steps:
+    - create: p
+    - variables:
+        repair:
+          adHocSubProcessElements:
+            - {elementId: weld, parameters: [{name: order.seams, type: integer, options: {loose: true}}]}
+            - {elementId: paint,
+              parameters: [{name: tone, description: Tone, type: array, schema: {items: {enum: [a, 2]}}}]}
+
+- rule: A parameter that is no reference, or has an argument of the wrong type, is refused.
+  steps:
+    - deploy: "start -> a\na: adHocSubProcess\n  b: job in:c==fromAi(d)"
+    - {deploy: "start -> a\na: adHocSubProcess\n  b: job in:c==fromAi(7)", status: 400}
+    - {deploy: "start -> a\na: adHocSubProcess\n  b: job in:c==fromAi(d,7)", status: 400}
+    - {deploy: "start -> a\na: adHocSubProcess\n  b: job in:c==fromAi(value:d,type:7)", status: 400}
+    - {deploy: "start -> a\na: adHocSubProcess\n  b: job in:c==fromAi(value:d,schema:7)", status: 400}
+    - {deploy: "start -> a\na: adHocSubProcess\n  b: job in:c==fromAi(value:d,options:7)", status: 400}
+
+- rule: An interrupting event sub-process in an ad-hoc sub-process is refused.
+  steps:
+    - deploy: |
+        start -> repair
+        repair: adHocSubProcess
+          weld
+          scrap: eventSubProcess
+            wrecked: start signal=wrecked
+      status: 400

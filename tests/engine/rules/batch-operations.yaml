@@ -37,3 +37,86 @@
       moveInstructions: [{sourceElementId: wash, targetElementId: dry}]
     - {activate: dry, requestTimeout: 20000}
     - records: {dry ACTIVATED: [{flowScopeKey: $element:load#2}, {flowScopeKey: $element:load#3}]}
+
+- rule: A batch updates the priority and retries of open jobs, which are then activated by age.
+  model: "start -> wash\nwash: job jobPriorityDefinition.priority==rank"
+  steps:
+    - {create: p, variables: {rank: 1}}
+    - {create: p, variables: {rank: 2}}
+    - {create: p, variables: {rank: 3}}
+    - complete: wash
+    - {post: jobs/batch-update, filter: {type: wash}, changeset: {}, status: 400}
+    - {post: jobs/batch-update, filter: {type: wash}, changeset: {priority: 0, retries: 9}, as: batch}
+    - &done6 {until: BATCH_OPERATION_LIFECYCLE_MANAGEMENT COMPLETED}
+    - {get: &batch6 batch-operations/$answer:batch.batchOperationKey, answer: {operationsTotalCount: 2}}
+    - count: {JOB PRIORITY_UPDATED: 2}
+    - {activate: wash, answer: {jobs: [{jobKey: $job:wash#2, retries: 9}, {jobKey: $job:wash#3, priority: 0}]}}
+
+- rule: A batch needs a filter, and completes if nothing matches.
+  steps:
+    - {post: process-instances/cancellation, status: 400}
+    - {post: process-instances/cancellation, filter: &all6 {processDefinitionId: p}}
+    - *done6
+    - count: {BATCH_OPERATION_CREATION CREATED: 1}
+
+- rule: A batch migrates the instances that fit its plan, and completes despite the others.
+  model: start -> wash -> dry
+  steps:
+    - create: p
+    - create: p
+    - complete: wash
+    - deploy: start -> rinse
+    - post: process-instances/migration
+      filter: *all6
+      migrationPlan:
+        targetProcessDefinitionKey: $definition:p
+        mappingInstructions: [{sourceElementId: wash, targetElementId: rinse}]
+    - *done6
+    - active: [p, p, dry, rinse]
+    - count: {"!PROCESS_INSTANCE_MIGRATION MIGRATE": 1}
+
+- rule: A batch cancels active and suspended instances, and leaves out ended and called ones.
+  model: &called6
+    p.bpmn: "start -> send\nsend: callActivity calls=q"
+    q.bpmn: "q: process\n  start -> wash"
+  steps:
+    - create: p
+    - complete: wash
+    - create: p
+    - create: p
+    - post: process-instances/$element:p/suspension
+    - {post: process-instances/cancellation, filter: {processDefinitionVersion: 1}, as: batch}
+    - *done6
+    - active: []
+    - {get: *batch6, answer: {operationsTotalCount: 2, operationsFailedCount: 0}}
+
+- rule: A batch suspends called instances too, and leaves out those that are suspended.
+  model: *called6
+  steps:
+    - create: p
+    - post: process-instances/$element:p/suspension
+    - {post: process-instances/suspension, filter: {processDefinitionVersion: 1}, as: batch}
+    - *done6
+    - {get: *batch6, answer: {operationsTotalCount: 1}}
+    - {post: process-instances/resumption, filter: {processDefinitionId: q}}
+    - until: PROCESS_INSTANCE RESUMED q
+    - count: {PROCESS_INSTANCE RESUMED p: 0}
+
+- rule: A suspended instance is a failed item of a batch that moves tokens.
+  differs: Zeebe selects only active instances. A failed item shows that the instance was not changed.
+  model: start -> wash -> dry
+  steps:
+    - create: p
+    - post: process-instances/$element:p/suspension
+    - post: process-instances/modification
+      filter: *all6
+      moveInstructions: [{sourceElementId: wash, targetElementId: dry}]
+      as: batch
+    - *done6
+    - {get: *batch6, answer: {operationsFailedCount: 1}}
+
+- rule: A batch without items records no chunk.
+  steps:
+    - {post: process-instances/cancellation, filter: *all6}
+    - *done6
+    - count: {BATCH_OPERATION_CHUNK CREATED: 0}

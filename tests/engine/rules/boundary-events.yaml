@@ -145,3 +145,11 @@
     - complete: bake
     - clock: 2h
     - incidents: [bake IO_MAPPING_ERROR]
+
+- rule: The termination of a sub-process's content has an event of its batch.
+  model: |
+    start -> stay
+    stay: subProcess
+      start2 -> sleep
+    alarm: boundary on=stay duration=PT8H
+  steps: [{create: p}, {clock: 8h}, {order: [stay TERMINATING, PROCESS_INSTANCE_BATCH TERMINATED, sleep TERMINATING]}]

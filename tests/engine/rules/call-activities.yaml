@@ -176,3 +176,52 @@
     garage: process
       start2
   steps: [{create: p, businessId: bike-7}, {records: {garage COMPLETED: {businessId: ''}}}]
+
+- rule: Without propagation or outputs, neither listeners nor an output element see the called instance's variables.
+  model: |
+    p: process
+      start -> ask
+      ask: callActivity each==[1] collect==price into=prices listener:end=log
+        <zeebe:calledElement processId="quote" propagateAllChildVariables="false"/>
+    quote: process
+      start2: start out:price==8
+  steps:
+    - create: p
+    - {activate: log, answer: {jobs: [{variables: {price: null}}]}}
+    - complete: log
+    - variables: {p: {prices: [null]}}
+
+- rule: A process id from an expression is resolved within the binding.
+  model:
+    p.bpmn: |
+      start -> ask -> recheck
+      ask: callActivity calls==callee calledElement.bindingType=deployment
+      recheck: callActivity calls==callee calledElement.bindingType=versionTag calledElement.versionTag=firm
+    quote.bpmn: "quote: process\n  start"
+  steps:
+    - deploy: "quote: process versionTag.value=firm\n  start2"
+    - deploy: "quote: process\n  start3"
+    - {create: p, variables: {callee: quote}}
+    - records: {quote COMPLETED: [{version: 1}, {version: 2}]}
+
+- rule: The elements, tasks and decisions of nested calls name the root instance and its business id.
+  model:
+    rate.dmn: 'rate: 3'
+    p.bpmn: |
+      p: process
+        start -> ask
+        ask: callActivity calls=broker
+      broker: process
+        start2 -> forward
+        forward: callActivity calls=quote
+      quote: process
+        start3 -> price -> sign
+        price: businessRuleTask calledDecision.decisionId=rate calledDecision.resultVariable=rate
+        sign: user
+  steps:
+    - {create: p, businessId: tender-9}
+    - records:
+        price-sign TAKEN: {rootProcessInstanceKey: $element:p}
+        quote ACTIVATED: &rooted4 {rootProcessInstanceKey: $element:p, businessId: tender-9}
+        USER_TASK CREATED: *rooted4
+        DECISION_EVALUATION EVALUATED: *rooted4

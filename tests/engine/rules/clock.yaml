@@ -24,3 +24,11 @@
     - {put: clock, timestamp: $time:2033-03-03T00:00:00Z}
     - post: clock/reset
     - count: {CLOCK PINNED: 3, CLOCK RESETTED: 3}
+
+- rule: A change of the clock is distributed to the other partitions in their order.
+  settings:
+    ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT: 3
+  steps:
+    - {put: clock, timestamp: '$time:2031-02-01T00:00:00Z'}
+    - records:
+        COMMAND_DISTRIBUTION DISTRIBUTING: [{partitionId: 2, valueType: CLOCK}, {partitionId: 3, valueType: CLOCK}]

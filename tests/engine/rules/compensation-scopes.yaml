@@ -153,3 +153,18 @@
     - complete: undoHall
     - records: {COMPENSATION_SUBSCRIPTION COMPLETED: [{compensationHandlerId: undoHall}]}
     - order: [undoBand TERMINATED, COMPENSATION_SUBSCRIPTION DELETED]
+
+- rule: An ad-hoc sub-process and its inner instance have subscriptions, which are deleted if nothing triggers them.
+  model: |
+    start -> trip -> end
+    trip: adHocSubProcess 'adHoc.activeElementsCollection==["book"]'
+      book
+      booked: boundary on=book handler=refund
+      refund: job isForCompensation
+  steps:
+    - create: p
+    - complete: book
+    - records:
+        COMPENSATION_SUBSCRIPTION CREATED: [{compensableActivityId: book},
+          {compensableActivityId: trip#innerInstance}, {compensableActivityId: trip}]
+    - count: {COMPENSATION_SUBSCRIPTION DELETED: 3}

@@ -250,3 +250,161 @@
     - count: {CONDITIONAL_SUBSCRIPTION CREATED: 4, CONDITIONAL_SUBSCRIPTION DELETED: 2}
     - {post: conditionals/evaluation, variables: {degrees: -1}}
     - count: {cold COMPLETED: 0, icy COMPLETED: 1}
+
+- rule: Of two interrupting boundary conditions that are true from the beginning, the last in the document wins.
+  model: &both5 |
+    start -> pump
+    high: boundary on=pump condition==level>5
+    full: boundary on=pump condition==level>8
+    high -> slow
+    full -> vent
+  steps:
+    - {create: p, variables: {level: 9}}
+    - jobs: [vent]
+
+- rule: The losing one of two interrupting boundary conditions leaves a rejected trigger.
+  model: *both5
+  steps:
+    - {create: p, variables: {level: 9}}
+    - records: {'!CONDITIONAL_SUBSCRIPTION TRIGGER': [{rejectionType: INVALID_STATE, scopeKey: $element:pump}]}
+
+- rule: Non-interrupting boundary conditions trigger in reverse document order.
+  model: |
+    start -> pump
+    high: boundary on=pump condition==level>5 nonInterrupting
+    full: boundary on=pump condition==level>8 nonInterrupting
+    high -> end1
+    full -> end2
+  steps:
+    - {create: p, variables: {level: 9}}
+    - order: [pump ACTIVATED, full COMPLETED, high COMPLETED, end2 COMPLETED, end1 COMPLETED]
+
+- rule: Conditional event sub-processes trigger in document order, and begin after the first task is activated.
+  model: &watch5 |
+    start -> pump
+    onHigh: eventSubProcess
+      high: start condition==level>5 nonInterrupting
+      high -> end1
+    onFull: eventSubProcess
+      full: start condition==level>8 nonInterrupting
+      full -> end2
+  steps:
+    - {create: p, variables: {level: 9}}
+    - order: [pump ACTIVATED, high COMPLETED, full COMPLETED, end1 COMPLETED, end2 COMPLETED]
+    - {set: p, variables: {level: 10}}
+    - complete: pump
+    - count: {high COMPLETED: 2, full COMPLETED: 2, CONDITIONAL_SUBSCRIPTION DELETED: 2}
+
+- rule: Each condition is evaluated before the next one is subscribed.
+  model: *watch5
+  steps:
+    - {create: p, variables: {level: 9}}
+    - order: [CONDITIONAL_SUBSCRIPTION CREATED high, '>CONDITIONAL_SUBSCRIPTION TRIGGER high',
+        CONDITIONAL_SUBSCRIPTION CREATED full, '>CONDITIONAL_SUBSCRIPTION TRIGGER full',
+        CONDITIONAL_SUBSCRIPTION TRIGGERED high, CONDITIONAL_SUBSCRIPTION TRIGGERED full]
+
+- rule: A condition that fails or is not boolean neither triggers nor causes an incident.
+  model: |
+    start -> pump
+    odd: boundary on=pump condition==colour
+    odd -> end
+    onFault: eventSubProcess
+      fault: start 'condition==assert(true, level > 0)'
+    onRatio: eventSubProcess
+      ratio: start 'condition==1 / level > 0'
+  steps:
+    - {create: p, variables: {colour: 'true'}}
+    - {set: p, variables: {colour: 1, level: 0}}
+    - complete: pump
+    - count: {'>CONDITIONAL_SUBSCRIPTION TRIGGER': 0, INCIDENT *: 0, CONDITIONAL_SUBSCRIPTION DELETED: 3}
+
+- rule: A change triggers the catch events of outer scopes first, even if they began to wait later.
+  model: &basins5 |
+    start -> basins
+    start -> check -> outer
+    outer: catch condition==level>5
+    basins: subProcess each==[1,2]
+      start2 -> inner
+      inner: catch condition==level>5
+  steps:
+    - create: p
+    - complete: check
+    - {set: p, variables: {level: 6}}
+    - records:
+        CONDITIONAL_SUBSCRIPTION TRIGGERED: [{catchEventId: outer}, {catchEventId: inner}, {catchEventId: inner}]
+
+- rule: A local change in a sub-process triggers only its own catch event.
+  model: *basins5
+  steps:
+    - create: p
+    - complete: check
+    - {set: basins#2, local: true, variables: {level: 6}}
+    - records: {CONDITIONAL_SUBSCRIPTION TRIGGERED: [{scopeKey: $element:inner#1}]}
+
+- rule: A conditional catch event in a loop passes in each round while its condition holds.
+  model: |
+    start -> wet -> xor -[default]-> wet
+    xor -[= buckets = 4]-> end
+    wet: catch condition==level>5 out:buckets==buckets+1
+  steps:
+    - {create: p, variables: {buckets: 0}}
+    - {set: p, variables: {level: 6}}
+    - count: {CONDITIONAL_SUBSCRIPTION TRIGGERED: 4, p COMPLETED: 1}
+
+- rule: Of nested interrupting event sub-processes, the inner one triggers only if the outer condition is false.
+  model: |
+    start -> plant
+    plant: subProcess
+      start2 -> pump
+      onHigh: eventSubProcess
+        high: start condition==level>5
+    onFull: eventSubProcess
+      full: start condition==level>8
+  steps:
+    - create: p
+    - {set: plant, variables: {level: 6}}
+    - create: p
+    - {set: plant, variables: {level: 9}}
+    - records: {CONDITIONAL_SUBSCRIPTION TRIGGERED: [{catchEventId: high}, {catchEventId: full}]}
+    - count: {p COMPLETED: 2, plant TERMINATED: 1}
+
+- rule: The result of each iteration triggers the conditional event sub-processes of the process.
+  model: |
+    start -> basins -> rest
+    basins: subProcess each==[1,2]
+      start2 -> pump -> end2
+    onSome: eventSubProcess
+      some: start condition==level<5 nonInterrupting
+    onFull: eventSubProcess
+      full: start condition==level>8
+  steps:
+    - create: p
+    - {complete: pump, variables: {level: 1}}
+    - {complete: pump, variables: {level: 2}}
+    - create: p
+    - {complete: pump, variables: {level: 6}}
+    - {complete: pump, variables: {level: 9}}
+    - count: {some COMPLETED: 2, full COMPLETED: 1}
+    - jobs: [rest]
+
+- rule: An interrupting outer condition prevails over an inner one, even if a migration has added it later.
+  model: |
+    start -> plant
+    plant: subProcess
+      start2 -> pump
+      inner: boundary on=pump condition==level>5 nonInterrupting out:alarm==true
+      inner -> slow
+  steps:
+    - create: p
+    - deploy: |
+        start -> plant
+        plant: subProcess
+          start2 -> pump
+          inner: boundary on=pump condition==level>5 nonInterrupting out:alarm==true
+          inner -> slow
+        outer: boundary on=plant condition==level>5
+        outer -> vent
+    - {migrate: p, map: {plant: plant, pump: pump, inner: inner}}
+    - {set: p, variables: {level: 6}}
+    - jobs: [vent]
+    - variables: {p: {level: 6}}

@@ -289,3 +289,50 @@
         b: throw link=l
         c: catch link=l
       status: 400
+
+- rule: No singular extension element occurs twice.
+  steps:
+    - {deploy: "start -> a\na: manualTask ioMapping.\n  <zeebe:ioMapping/>", status: 400}
+    - {deploy: "start -> a\na: job listener:end=x\n  <zeebe:executionListeners/>", status: 400}
+    - {deploy: "start -> a\na: job header:a=b\n  <zeebe:taskHeaders/>", status: 400}
+    - {deploy: "start -> a\na: sendTask job=x linkedResources.\n  <zeebe:linkedResources/>", status: 400}
+    - {deploy: "start -> a\na: user\n  <zeebe:userTask/>", status: 400}
+    - {deploy: "start -> a\na: user assignmentDefinition.\n  <zeebe:assignmentDefinition/>", status: 400}
+    - {deploy: "start -> a\na: user formDefinition.formId=x\n  <zeebe:formDefinition formId='y'/>", status: 400}
+    - {deploy: "start -> a\na: user taskSchedule.\n  <zeebe:taskSchedule/>", status: 400}
+    - {deploy: "start -> a\na: user priorityDefinition.\n  <zeebe:priorityDefinition/>", status: 400}
+    - {deploy: "start -> a\na: user taskListeners.\n  <zeebe:taskListeners/>", status: 400}
+    - {deploy: "start -> a\na: businessRuleTask job=x\n  <zeebe:taskDefinition type='y'/>", status: 400}
+    - deploy: "start -> a\na: scriptTask script.expression==1 script.resultVariable=x\n  <zeebe:script/>"
+      status: 400
+    - {deploy: "p: process versionTag.value=x\n  <zeebe:versionTag value='y'/>\n  start", status: 400}
+
+- rule: A secret is an entry of a context, but not in a list or in a context that a condition selects.
+  steps:
+    - deploy: "start -> a\na: job 'in:x=={pin: camunda.secrets.pin}'"
+    - {deploy: "start -> a\na: job in:x==[1,camunda.secrets.pin]", status: 400}
+    - {deploy: "start -> a\na: job 'in:x==if open then 1 else {pin: camunda.secrets.pin}'", status: 400}
+
+- rule: The business id of a call may be empty, and its expression must parse.
+  steps:
+    - deploy: "start -> a\na: callActivity calls=q calledElement.businessId="
+    - {deploy: "start -> a\na: callActivity calls=q calledElement.businessId==1+", status: 400}
+
+- rule: The priority of a user task is a valid expression or an integer up to 100.
+  steps:
+    - {deploy: "start -> a\na: user priorityDefinition.priority==1+", status: 400}
+    - {deploy: "start -> a\na: user priorityDefinition.priority=high", status: 400}
+    - {deploy: "start -> a\na: user priorityDefinition.priority=101", status: 400}
+    - {deploy: "start -> a\na: user priorityDefinition.priority=7.5", status: 400}
+
+- rule: The priority of a user task is not blank.
+  steps:
+    - {deploy: "start -> a\na: user priorityDefinition.priority=' '", status: 400}
+
+- rule: An event without a job does not have two task definitions either.
+  steps:
+    - {deploy: "start -> a\na: end job=x\n  <zeebe:taskDefinition type='y'/>", status: 400}
+
+- rule: An ad-hoc sub-process has its settings once.
+  steps:
+    - {deploy: "start -> a\na: adHocSubProcess adHoc.\n  b\n  <zeebe:adHoc/>", status: 400}

@@ -168,3 +168,41 @@
           <definitions id="fees" name="Fees" namespace="n" xmlns="https://www.omg.org/spec/DMN/20191111/MODEL/">
           <decision id="fee"><literalExpression><text>1</text></literalExpression></decision></definitions>
       status: 400
+
+- rule: A deployed file can be fetched with its id, tag and content.
+  model: {arm.rpa: '{"id": "lift", "versionTag": "slow"}', notes.txt: Mind the step.}
+  steps:
+    - {get: resources/$resource:lift, answer: {resourceId: lift, resourceName: arm.rpa, version: 1, versionTag: slow}}
+    - {get: resources/$resource:notes.txt/content/binary, answer: Mind the step.}
+    - {get: "resources/$deployment:", status: 404}
+
+- rule: A resource or form that is linked by deployment must be part of it.
+  model: &parts6 {arm.rpa: &arm6 '{"id": "lift"}', card.form: &card6 '{"id": "card", "components": []}'}
+  steps:
+    - deploy:
+        arm.rpa: *arm6
+        p.bpmn: &links6 "start -> load\nload: job\n  <zeebe:linkedResources><zeebe:linkedResource resourceId='lift'
+          bindingType='deployment' resourceType='RPA' linkName='a'/><zeebe:linkedResource resourceId='card'
+          bindingType='deployment' resourceType='form' linkName='b'/></zeebe:linkedResources>"
+      status: 400
+    - {deploy: {card.form: *card6, p.bpmn: *links6}, status: 400}
+    - deploy: {<<: *parts6, p.bpmn: *links6}
+
+- rule: A linked resource needs no link name.
+  model: "start -> load\nload: job\n  <zeebe:linkedResources><zeebe:linkedResource resourceId='lift'
+    bindingType='latest' resourceType='RPA'/></zeebe:linkedResources>"
+  steps:
+    - count: {PROCESS CREATED: 1}
+
+- rule: A note at a compensation event is not taken for its handler.
+  model: |
+    start -> load -> revert
+    <textAnnotation id="hint"/>
+    <association id="line" sourceRef="undo" targetRef="hint"/>
+    revert: throw compensate
+    undo: boundary on=load handler=unload
+    unload: job isForCompensation each==[1,2]
+  steps:
+    - create: p
+    - complete: load
+    - jobs: [unload, unload]

@@ -179,3 +179,22 @@
     - create: p
     - {throw: visit, errorCode: fall}
     - active: [p, phone]
+
+- rule: An event sub-process can pass the escalation that interrupted its scope on to the boundary of that scope.
+  model: |
+    start -> desk
+    desk: subProcess
+      start2 -> ask
+      ask: end escalation=help
+      onHelp: eventSubProcess
+        lead: start escalation=help
+        lead -> pass
+        pass: end escalation=help
+    chief: boundary on=desk escalation=help
+    chief -> decide
+  steps:
+    - create: p
+    - active: [p, decide]
+    - records:
+        ESCALATION ESCALATED: [{throwElementId: ask, catchElementId: lead},
+          {throwElementId: pass, catchElementId: chief}]

@@ -114,3 +114,159 @@
     - {resolve: sweep, user: eve, status: 404}
     - resolve: sweep
     - records: {INCIDENT *: [{tenantId: north}, {tenantId: north}]}
+
+- rule: A publication needs the permission for its message name, and none for the process.
+  settings: &users5
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+  model: |
+    rung: start message=ring
+  steps:
+    - &ida5 {post: users, username: ida, password: ida-password}
+    - {post: authorizations, ownerId: ida, ownerType: USER, resourceType: MESSAGE, resourceId: ring,
+        permissionTypes: [CREATE]}
+    - {publish: knock, user: ida, status: 403}
+    - {publish: ring, user: ida}
+    - count: {p COMPLETED: 1}
+
+- rule: The permission to update the system suffices to pin and reset the clock.
+  settings: *users5
+  steps:
+    - *ida5
+    - {post: authorizations, ownerId: ida, ownerType: USER, resourceType: SYSTEM, resourceId: '*',
+        permissionTypes: [UPDATE]}
+    - {put: clock, timestamp: '$time:2031-02-01T00:00:00Z', user: ida}
+    - records: {CLOCK PINNED: {time: '$time:2031-02-01T00:00:00Z'}}
+    - {post: clock/reset, user: ida}
+
+- rule: An evaluation of start conditions needs the permission for each process that it starts, or starts none.
+  settings: *users5
+  model: &river5 |
+    p: process
+      wet: start condition==level>5
+      wet -> dry
+      dry: catch condition==level<2
+    dam: process
+      full: start condition==level>8
+  steps:
+    - *ida5
+    - {post: conditionals/evaluation, variables: {level: 6}, user: ida, status: 403}
+    - {post: authorizations, ownerId: ida, ownerType: USER, resourceType: PROCESS_DEFINITION, resourceId: p,
+        permissionTypes: [CREATE_PROCESS_INSTANCE]}
+    - {post: conditionals/evaluation, variables: {level: 9}, user: ida, status: 403}
+    - active: []
+    - {post: conditionals/evaluation, variables: {level: 6}, user: ida}
+    - records:
+        CONDITIONAL_EVALUATION EVALUATED:
+          startedProcessInstances: [{processDefinitionKey: $definition:p, processInstanceKey: $element:p}]
+
+- rule: An evaluation of an expression needs its own permission, and in a scope also that to read the instance.
+  settings: *users5
+  model: |
+    start -> sweep
+  steps:
+    - *ida5
+    - {create: p, variables: {rooms: 3}}
+    - {post: expression/evaluation, expression: =1, user: ida, status: 403}
+    - &evaluate5 {post: authorizations, ownerId: ida, ownerType: USER, resourceType: EXPRESSION, resourceId: '*',
+        permissionTypes: [EVALUATE]}
+    - {post: expression/evaluation, expression: =1, user: ida}
+    - {post: expression/evaluation, expression: =rooms, scopeKey: $element:p, user: ida, status: 403}
+    - {post: expression/evaluation, expression: =rooms, scopeKey: $element:sweep, user: ida, status: 403}
+    - {post: authorizations, ownerId: ida, ownerType: USER, resourceType: PROCESS_DEFINITION, resourceId: p,
+        permissionTypes: [READ_PROCESS_INSTANCE]}
+    - {post: expression/evaluation, expression: =rooms, scopeKey: $element:sweep, user: ida, answer: {result: 3}}
+
+- rule: Conditions belong to their tenant, and only its members evaluate them.
+  settings: &tenants5
+    <<: *users5
+    CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED: true
+  steps:
+    - &east5 {post: tenants, tenantId: east, name: East}
+    - put: tenants/east/users/admin
+    - *ida5
+    - put: roles/admin/users/ida
+    - {deploy: *river5, tenantId: east}
+    - {post: conditionals/evaluation, variables: {level: 6}, tenantId: east, user: ida, status: 403}
+    - {post: conditionals/evaluation, variables: {level: 6}, tenantId: <default>, answer: {processInstances: []}}
+    - {post: conditionals/evaluation, variables: {level: 6}, tenantId: east}
+    - {set: p, variables: {level: 1}}
+    - records:
+        CONDITIONAL_EVALUATION EVALUATED: {tenantId: east}
+        CONDITIONAL_SUBSCRIPTION * dry: [{tenantId: east}, {tenantId: east}]
+
+- rule: An expression for a tenant is not found by a user outside it.
+  settings: *tenants5
+  steps:
+    - *east5
+    - *ida5
+    - *evaluate5
+    - {post: expression/evaluation, expression: =1, tenantId: east, user: ida, status: 404}
+
+- rule: A job gets secret references only from the cluster variables of its own tenant.
+  settings: *tenants5
+  steps:
+    - *east5
+    - put: tenants/east/users/admin
+    - {post: cluster-variables/tenants/east, name: lock, kind: SECRET_REFERENCE, value: {pin: camunda.secrets.door}}
+    - deploy: &unlock5 |
+        start -> unlock
+        unlock: job in:code==camunda.vars.tenant.lock.pin
+      tenantId: east
+    - {deploy: *unlock5, tenantId: <default>}
+    - {create: p, tenantId: east}
+    - {create: p, tenantId: <default>}
+    - records: {JOB CREATED: [{secretReferences: [{secretReference: door, path: /code}]}, {secretReferences: []}]}
+
+- rule: The updates, failures and completions of a job name its tenant.
+  settings: *tenants5
+  steps:
+    - *east5
+    - put: tenants/east/users/admin
+    - {deploy: start -> sweep, tenantId: east}
+    - {create: p, tenantId: east}
+    - {activate: sweep, tenantIds: [east]}
+    - {patch: jobs/$job:sweep, changeset: {retries: 4, timeout: 9000}}
+    - {fail: sweep, retries: 1}
+    - complete: sweep
+    - records:
+        JOB RETRIES_UPDATED: {tenantId: east}
+        JOB TIMEOUT_UPDATED: {tenantId: east}
+        JOB FAILED: {tenantId: east}
+        JOB COMPLETED: {tenantId: east}
+
+- rule: A signal that would reach a forbidden instance on any partition reaches none.
+  differs: Zeebe rejects it only on that partition, and the others deliver it. The sender may not learn of that.
+  settings:
+    <<: *users5
+    ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT: 3
+  model: |
+    p: process
+      start -> listen
+      listen: catch signal=ring
+    yard: process
+      start2 -> watch
+      watch: catch signal=ring
+  steps:
+    - *ida5
+    - {post: authorizations, ownerId: ida, ownerType: USER, resourceType: PROCESS_DEFINITION, resourceId: p,
+        permissionTypes: [UPDATE_PROCESS_INSTANCE]}
+    - {create: p, businessId: a}
+    - {create: p, businessId: b}
+    - {create: yard, businessId: b}
+    - {signal: ring, user: ida, status: 403}
+    - count: {SIGNAL BROADCASTED: 0}
+
+- rule: An update of a cluster variable needs the permission for its name.
+  settings: *users5
+  steps:
+    - *ida5
+    - {post: cluster-variables/global, name: rent, value: 1}
+    - {post: cluster-variables/global, name: wage, value: 1}
+    - {post: authorizations, ownerId: ida, ownerType: USER, resourceType: CLUSTER_VARIABLE, resourceId: rent,
+        permissionTypes: [UPDATE]}
+    - {put: cluster-variables/global/wage, value: 2, user: ida, status: 403}
+    - {put: cluster-variables/global/rent, value: 2, user: ida}

@@ -501,3 +501,96 @@
       act: subProcess listener:start=s
         start2 -> play
   steps: [{create: p, startInstructions: [{elementId: play}]}, {jobs: [play]}]
+
+- rule: A listener's own headers override those of its element, and reach no other job.
+  model: "start -> print\nprint: job header:paper=A4 header:ink=black\n
+    \ <zeebe:executionListeners><zeebe:executionListener eventType='start' type='warm'>
+    <zeebe:taskHeaders><zeebe:header key='ink' value='red'/></zeebe:taskHeaders></zeebe:executionListener>
+    <zeebe:executionListener eventType='end' type='count'/></zeebe:executionListeners>"
+  steps:
+    - create: p
+    - complete: warm
+    - complete: print
+    - complete: count
+    - records:
+        JOB COMPLETED: [{customHeaders: {exactly: {paper: A4, ink: red}}},
+          &black4 {customHeaders: {exactly: {paper: A4, ink: black}}}, *black4]
+
+- rule: The listeners of scripts, decisions and user tasks have their headers, and no others.
+  model: |
+    start -> a
+    start -> b
+    start -> c
+    start -> d
+    a: scriptTask script.expression==1 script.resultVariable=x header:ink=red listener:start=warm
+    b: businessRuleTask calledDecision.decisionId=x calledDecision.resultVariable=x header:ink=red listener:start=warm
+    c: user assignmentDefinition.assignee=ida header:ink=red listener:start=warm
+    d: userTask header:ink=red listener:start=warm
+  steps:
+    - create: p
+    - records: {JOB CREATED: [&red4 {customHeaders: {exactly: {ink: red}}}, *red4, *red4, *red4]}
+
+- rule: A cancellation ends the listeners of every kind of element, with their incidents.
+  model: |
+    start -> a
+    start -> b
+    start -> c
+    start -> d
+    start -> e
+    a: manualTask listener:start=warm
+    b: receiveTask message=go key='="k"' listener:start=warm
+    c: subProcess listener:start=warm
+      start2
+    d: callActivity calls=p listener:start=warm
+    e: user listener:start=warm
+  steps:
+    - create: p
+    - {fail: warm, retries: 0}
+    - cancel: p
+    - count: {JOB CANCELED: 5, INCIDENT RESOLVED: 1, p TERMINATED: 1}
+
+- rule: All listeners of an agent's element have the key of its agent definition.
+  model: |
+    start -> advise
+    advise: job agentDefinition.agentType=aiAgentTask each==[1] listener:beforeAll=brief listener:start=warm
+  steps:
+    - create: p
+    - complete: brief
+    - complete: warm
+    - records:
+        JOB CREATED: [&agent4 {customHeaders: {'io.camunda.zeebe:agentDefinitionKey': {not: ''}}}, *agent4, *agent4]
+
+- rule: Cancel listeners replace the waiting start or end listeners of their process, and can have incidents.
+  model: |
+    p: process listener:start=warm listener:end=count listener:cancel=refund
+      start -> stop
+      stop: end terminate
+  steps:
+    - create: p
+    - cancel: p
+    - create: p
+    - complete: warm
+    - jobs: [refund, count]
+    - cancel: p
+    - complete: refund
+    - {fail: refund, retries: 0}
+    - incidents: [p EXECUTION_LISTENER_NO_RETRIES]
+    - {patch: jobs/$job:refund, changeset: {retries: 1}}
+    - resolve: p
+    - complete: refund
+    - count: {JOB CANCELED: 2, p TERMINATED: 2}
+
+- rule: A boundary event waits for the cancel listeners of a called instance, whose variables stay there.
+  model: |
+    p: process
+      start -> order
+      order: callActivity calls=shop out:back==amount
+      late: boundary on=order duration=PT1H
+    shop: process listener:cancel=refund
+      start2 -> print
+  steps:
+    - create: p
+    - clock: 1h
+    - {complete: refund, variables: {amount: 4}}
+    - order: [JOB COMPLETED refund, shop TERMINATED, late ACTIVATED, p COMPLETED]
+    - variables: {p: {}, shop: {amount: 4}}

@@ -120,3 +120,30 @@
     - {post: cluster-variables/global, name: pin, value: a, metadata: {owner: ida}}
     - {put: cluster-variables/global/pin, value: c}
     - records: {CLUSTER_VARIABLE UPDATED: {metadata: {}}}
+
+- rule: The business id of the instance is available wherever an expression is.
+  model: |
+    start -> xor -[= camunda.processInstance.businessId = "cab-7"]-> ride -> tip
+    ride: job each==[camunda.processInstance.businessId,0] item=a until='=a = camunda.processInstance.businessId'
+    tip: user in:b==camunda.processInstance.businessId taskListener:creating==camunda.processInstance.businessId
+      <zeebe:assignmentDefinition candidateGroups="=[camunda.processInstance.businessId]"/>
+  steps:
+    - {create: p, businessId: cab-7}
+    - complete: ride
+    - {activate: cab-7, answer: {jobs: [{variables: {b: cab-7}, userTask: {candidateGroups: [cab-7]}}]}}
+
+- rule: An evaluation gives the placeholder of a secret, unless a variable named camunda hides it.
+  steps:
+    - {post: expression/evaluation, expression: '="pin " + camunda.secrets.gate',
+        answer: {result: pin camunda.secrets.gate}}
+    - {post: expression/evaluation, expression: =camunda.secrets.gate, variables: {camunda: {a: 1}},
+        answer: {result: null}}
+
+- rule: The record of a cluster variable lists its secrets with their paths, if it is of that kind.
+  steps:
+    - {post: cluster-variables/global, name: plain, value: camunda.secrets.gate}
+    - {post: cluster-variables/global, name: pins, kind: SECRET_REFERENCE, value: {doors: [camunda.secrets.gate]}}
+    - {put: cluster-variables/global/pins, value: camunda.secrets.safe or camunda.secrets.safe}
+    - records:
+        CLUSTER_VARIABLE *: [{secretReferences: []}, {secretReferences: [{secretReference: gate, path: /doors/0}]},
+          {secretReferences: [{secretReference: safe, path: ''}]}]

@@ -76,3 +76,186 @@
     - {cancel: p, user: leo, status: 403}
     - {post: process-instances/$element:p/resumption, user: leo, status: 403}
     - {post: resources/$definition:p/deletion, user: leo, status: 403}
+
+- rule: A role exists once and has only existing members.
+  settings: &secured6
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+  steps:
+    - {post: roles, roleId: tuner, name: Tuner}
+    - {post: roles, roleId: tuner, name: Other, status: 409}
+    - {put: roles/tuner, name: Voicer, description: Tunes, answer: {name: Voicer, description: Tunes}}
+    - {put: roles/none, name: None, status: 404}
+    - {put: roles/none/users/admin, status: 404}
+    - {put: roles/tuner/users/none, status: 404}
+    - {put: roles/tuner/groups/none, status: 404}
+    - {put: roles/tuner/mapping-rules/none, status: 404}
+    - put: roles/tuner/users/admin
+    - {put: roles/tuner/users/admin, status: 409}
+    - delete: roles/tuner/users/admin
+    - delete: roles/tuner
+
+- rule: A mapping rule has its own id, and leaves its groups and roles when it is deleted.
+  settings: *secured6
+  steps:
+    - {post: mapping-rules, body: &alto6 {mappingRuleId: alto, name: Alto, claimName: voice, claimValue: alto}}
+    - {post: mapping-rules, body: {<<: *alto6, claimValue: bass}, status: 409}
+    - {post: mapping-rules, body: {<<: *alto6, mappingRuleId: bass, claimValue: bass}}
+    - {post: groups, groupId: singers, name: Singers}
+    - put: groups/singers/mapping-rules/alto
+    - put: roles/task-worker/mapping-rules/alto
+    - delete: mapping-rules/alto
+    - {delete: mapping-rules/alto, status: 404}
+    - {put: mapping-rules/alto, body: &claim6 {name: Low, claimName: voice, claimValue: alto}, status: 404}
+    - {put: mapping-rules/bass, body: *claim6, answer: *claim6}
+    - {post: groups/singers/mapping-rules/search, answer: {items: []}}
+    - count: {GROUP ENTITY_REMOVED: 1, ROLE ENTITY_REMOVED: 1}
+
+- rule: A tenant has each existing member once, and loses them before it is deleted.
+  settings: *secured6
+  steps:
+    - {put: tenants/hall/users/admin, status: 404}
+    - {post: tenants, tenantId: hall, name: Hall}
+    - {put: tenants/hall/users/none, status: 404}
+    - {put: tenants/hall/roles/none, status: 404}
+    - put: tenants/hall/roles/task-worker
+    - {put: tenants/hall/roles/task-worker, status: 409}
+    - delete: tenants/hall
+    - {delete: tenants/hall, status: 404}
+    - order: [TENANT ENTITY_ADDED, TENANT ENTITY_REMOVED, TENANT DELETED Hall]
+
+- rule: An update replaces the name, address and password of an existing user.
+  settings: *secured6
+  steps:
+    - {put: users/eva, name: Eva, status: 404}
+    - {post: users, username: eva, password: first-password}
+    - {put: users/eva, name: Eva, email: eva@example.org, password: eva-password}
+    - {get: authentication/me, user: eva, answer: {displayName: Eva, email: eva@example.org}}
+
+- rule: An update replaces the owner and the scope of a grant, and is checked like a new one.
+  settings: *secured6
+  model: "start -> tune\ntune: user assignmentDefinition.assignee=max"
+  steps:
+    - create: p
+    - {post: users, username: max, password: max-password}
+    - post: authorizations
+      body:
+        <<: &read6 {ownerType: USER, ownerId: max, resourceType: USER_TASK, permissionTypes: [READ]}
+        resourceId: "*"
+      as: grant
+    - put: &grant6 authorizations/$answer:grant.authorizationKey
+      body: {<<: *read6, resourcePropertyName: candidateUsers}
+    - &blind6 {post: user-tasks/search, user: max, answer: {items: []}}
+    - {put: *grant6, body: &own6 {<<: *read6, resourcePropertyName: assignee}}
+    - {get: user-tasks/$task:tune, user: max}
+    - {put: *grant6, body: *read6, status: 400}
+    - {put: *grant6, body: {<<: *own6, permissionTypes: [ACCESS]}, status: 400}
+    - {put: *grant6, body: {<<: *own6, ownerType: MAPPING_RULE}, status: 404}
+    - {put: authorizations/$definition:p, body: *own6, status: 404}
+    - {put: *grant6, body: {<<: *own6, ownerType: CLIENT}}
+    - *blind6
+
+- rule: Each kind of resource is deleted with its own permission for its id.
+  settings: *secured6
+  model: {p.bpmn: start, p.dmn: "pitch: 440", a.form: '{"id": "p", "components": []}', a.rpa: '{"id": "p"}'}
+  steps:
+    - {post: users, username: ola, password: ola-password}
+    - post: authorizations
+      body: &ola6
+        {ownerType: USER, ownerId: ola, resourceType: RESOURCE, resourceId: p, permissionTypes: [DELETE_PROCESS]}
+      as: grant
+    - {post: resources/$definition:p/deletion, user: ola}
+    - {post: resources/$drg:p/deletion, user: ola, status: 403}
+    - {put: *grant6, body: {<<: *ola6, permissionTypes: [DELETE_DRD]}}
+    - {post: resources/$drg:p/deletion, user: ola}
+    - {post: resources/$form:p/deletion, user: ola, status: 403}
+    - {put: *grant6, body: {<<: *ola6, permissionTypes: [DELETE_FORM]}}
+    - {post: resources/$form:p/deletion, user: ola}
+    - {post: resources/$resource:p/deletion, user: ola, status: 403}
+    - {put: *grant6, body: {<<: *ola6, permissionTypes: [DELETE_RESOURCE]}}
+    - {post: resources/$resource:p/deletion, user: ola}
+
+- rule: One permission allows suspension and resumption, and a batch of either needs a second one.
+  settings: *secured6
+  model: start -> play
+  steps:
+    - create: p
+    - {post: users, username: pia, password: pia-password}
+    - {post: process-instances/$element:p/suspension, user: pia, status: 403}
+    - post: authorizations
+      body:
+        <<: &pia6 {ownerType: USER, ownerId: pia, resourceId: "*"}
+        resourceType: PROCESS_DEFINITION
+        permissionTypes: [SUSPEND_PROCESS_INSTANCE, READ_PROCESS_INSTANCE]
+    - {post: process-instances/$element:p/suspension, user: pia}
+    - {post: process-instances/resumption, filter: &all6 {processDefinitionId: p}, user: pia, status: 403}
+    - post: authorizations
+      body: {<<: *pia6, resourceType: BATCH, permissionTypes: [CREATE_BATCH_OPERATION_SUSPEND_PROCESS_INSTANCE]}
+    - {post: process-instances/resumption, filter: *all6, user: pia, as: batch}
+    - until: PROCESS_INSTANCE RESUMED
+    - {post: batch-operations/$answer:batch.batchOperationKey/suspension, user: pia, status: 403}
+    - {post: batch-operations/$answer:batch.batchOperationKey/resumption, user: pia, status: 403}
+    - {post: batch-operations/$answer:batch.batchOperationKey/cancellation, user: pia, status: 403}
+
+- rule: With authorizations, a signal that follows a batch's move starts other processes.
+  settings: *secured6
+  model:
+    p.bpmn: "start -> play -> gong\ngong: end signal=gong"
+    q.bpmn: "q: process\n  heard -> bow\n  heard: start signal=gong"
+  steps:
+    - create: p
+    - post: process-instances/modification
+      filter: *all6
+      moveInstructions: [{sourceElementId: play, targetElementId: gong}]
+    - until: p COMPLETED
+    - active: [q, bow]
+
+- rule: The role for connectors updates instances, and the read-only role only reads.
+  settings: *secured6
+  model: start -> play
+  steps:
+    - {post: users, username: rui, password: rui-password}
+    - put: roles/connectors/users/rui
+    - create: p
+    - {publish: encore, user: rui}
+    - {cancel: p, user: rui, status: 403}
+    - {complete: play, user: rui}
+    - delete: roles/connectors/users/rui
+    - put: roles/readonly-admin/users/rui
+    - {get: users/admin, user: rui}
+    - {create: p, user: rui, status: 403}
+    - {deploy: start, user: rui, status: 403}
+
+- rule: The role for connectors starts and reads instances, and evaluates expressions.
+  settings: *secured6
+  model: start -> play
+  steps:
+    - {post: users, username: sam, password: sam-password}
+    - put: roles/connectors/users/sam
+    - {post: expression/evaluation, expression: =1, user: sam}
+    - {create: p, user: sam}
+    - {get: process-instances/$element:p, user: sam}
+
+- rule: Changing a default role is a conflict.
+  settings: *secured6
+  steps:
+    - {put: roles/admin, name: Boss, status: 409}
+    - {delete: roles/task-worker, status: 409}
+
+- rule: No two mapping rules have the same claim.
+  settings: *secured6
+  steps:
+    - {post: mapping-rules, body: {<<: &harp6 {name: Harp, claimName: plays, claimValue: harp}, mappingRuleId: harp}}
+    - {post: mapping-rules, body: {<<: *harp6, mappingRuleId: lute}, status: 409}
+    - {post: mapping-rules, body: {<<: *harp6, mappingRuleId: lute, claimValue: lute}}
+    - {put: mapping-rules/lute, body: *harp6, status: 409}
+
+- rule: The records of one user have one key.
+  settings: *secured6
+  steps:
+    - {post: users, username: tea, password: tea-password}
+    - {put: users/tea, name: Tea}
+    - records: {USER UPDATED: {key: "$user:"}}

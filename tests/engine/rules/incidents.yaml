@@ -405,3 +405,101 @@
     - fail: test
     - {resolve: test, status: 409}
     - records: {'!INCIDENT RESOLVE': {elementInstancePath: [[$element:p, $element:test]]}}
+
+- rule: A failed output sets none of the other outputs, and a missing source is null.
+  model: |
+    start -> weigh -> ship
+    weigh: job out:boxes==2 'out:kilos==assert(gross, gross > 0)' out:label==sticker
+  steps:
+    - create: p
+    - complete: weigh
+    - incidents: [weigh IO_MAPPING_ERROR]
+    - variables: {p: {}}
+    - {set: p, variables: {gross: 4}}
+    - resolve: weigh
+    - variables: {p: {gross: 4, boxes: 2, kilos: 4, label: null}}
+
+- rule: An output that a later one replaces is not evaluated, and so causes no incident.
+  model: |
+    start -> weigh -> ship
+    weigh: job 'out:kilos==assert(gross, gross > 0)' out:kilos==3
+  steps:
+    - create: p
+    - complete: weigh
+    - variables: {p: {kilos: 3}}
+
+- rule: An input that is nested too deeply causes an incident.
+  model: |
+    start -> wrap
+    wrap: job 'in:parcel==(for layer in 0..1200 return {inside: partial[-1]})[-1]'
+  steps:
+    - create: p
+    - incidents: [wrap IO_MAPPING_ERROR]
+
+- rule: A failed assertion in a correlation key causes an incident in the scope of the waiting element.
+  model: |
+    start -> wait
+    start -> receive
+    wait: catch message=paid 'key==assert(bill, bill > 0)'
+    receive: receiveTask message=sent 'key==assert(bill, bill > 0)'
+  steps:
+    - create: p
+    - incidents: [wait EXTRACT_VALUE_ERROR, receive EXTRACT_VALUE_ERROR]
+    - records: {INCIDENT CREATED receive: {variableScopeKey: $element:receive, jobKey: -1}}
+
+- rule: A user task has an incident until its dates are valid and its priority is a number from 0 to 100.
+  model: &sign5 |
+    start -> sign
+    sign: user taskSchedule.dueDate==due taskSchedule.followUpDate==again priorityDefinition.priority==rank
+  steps:
+    - {create: p, variables: {due: soon, rank: 5}}
+    - {create: p, variables: {again: soon, rank: 5}}
+    - {create: p, variables: {rank: high}}
+    - {create: p, variables: {rank: 101}}
+    - {create: p, variables: {rank: -1}}
+    - records: {INCIDENT CREATED: [&bad5 {errorType: EXTRACT_VALUE_ERROR}, *bad5, *bad5, *bad5, *bad5]}
+    - {set: p, variables: {rank: 100}}
+    - resolve: sign
+    - records: {USER_TASK CREATED: [{priority: 100}]}
+
+- rule: The incident of a later job in a called instance has the path through all callers.
+  model: |
+    p: process
+      start -> order
+      order: callActivity calls=depot
+    depot: process
+      start2 -> fetch
+      fetch: callActivity calls=shelf
+    shelf: process
+      start3 -> find -> lift
+  steps:
+    - create: p
+    - complete: find
+    - fail: lift
+    - records:
+        JOB * find: [{rootProcessInstanceKey: $element:p}, {rootProcessInstanceKey: $element:p}]
+        INCIDENT CREATED:
+          elementInstancePath: [[$element:p, $element:order], [$element:depot, $element:fetch],
+            [$element:shelf, $element:lift]]
+          processDefinitionPath: [$definition:p, $definition:depot, $definition:shelf]
+          callingElementPath: [{not: null}, {not: null}]
+
+- rule: A fractional priority of a user task causes an incident.
+  model: *sign5
+  steps:
+    - {create: p, variables: {rank: 7.5}}
+    - incidents: [sign EXTRACT_VALUE_ERROR]
+
+- rule: The version tag of a decision can be an expression, which causes an incident until it is a string.
+  model:
+    fee.dmn: 'fee @spring: 4'
+    model.bpmn: |
+      start -> price
+      price: businessRuleTask
+        <zeebe:calledDecision decisionId="fee" resultVariable="fee" bindingType="versionTag" versionTag="=season"/>
+  steps:
+    - create: p
+    - incidents: [price CALLED_DECISION_ERROR]
+    - {set: p, variables: {season: spring}}
+    - resolve: price
+    - variables: {p: {season: spring, fee: 4}}

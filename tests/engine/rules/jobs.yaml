@@ -336,3 +336,44 @@
     - complete: warm
     - records:
         JOB CREATED: [{secretReferences: []}, {secretReferences: [{secretReference: press, path: /login/pin}]}]
+
+- rule: A failure of a leased job needs its token, and an update refuses only a wrong one.
+  model: &print5 |
+    start -> print
+  steps:
+    - create: p
+    - {activate: print, withLease: true, as: lease}
+    - {patch: jobs/$job:print, changeset: {retries: 6}}
+    - {patch: jobs/$job:print, changeset: {retries: 7}, jobLeaseToken: old, status: 409}
+    - {patch: jobs/$job:print, changeset: {retries: 8}, jobLeaseToken: $answer:lease.jobs.0.jobLeaseToken}
+    - {fail: print, retries: 1, status: 409}
+    - {fail: print, retries: 1, jobLeaseToken: old, status: 409}
+    - {fail: print, retries: 1, jobLeaseToken: $answer:lease.jobs.0.jobLeaseToken}
+    - {activate: print, withLease: true, as: lease}
+    - {throw: print, errorCode: jam, jobLeaseToken: $answer:lease.jobs.0.jobLeaseToken}
+    - records: {JOB RETRIES_UPDATED: [{retries: 6}, {retries: 8}], JOB ERROR_THROWN: [{errorCode: jam}]}
+
+- rule: The deadline of an activation counts from the pinned clock.
+  model: *print5
+  steps:
+    - create: p
+    - {put: clock, timestamp: '$time:2031-03-01T00:00:00Z'}
+    - {activate: print, answer: {jobs: [{deadline: '$time:2031-03-01T00:01:00Z'}]}}
+    - post: clock/reset
+
+- rule: Negative and extreme priorities keep their order across activations.
+  model: |
+    start -> print
+    print: job jobPriorityDefinition.priority==rank each==[-2147483648,-3,2147483647,0,-2] item=rank
+  steps:
+    - create: p
+    - {activate: print, maxJobsToActivate: 2, answer: {jobs: [{priority: 2147483647}, {priority: 0}]}}
+    - {activate: print, answer: {jobs: [{priority: -2}, {priority: -3}, {priority: -2147483648}]}}
+
+- rule: A job without a lease ignores a token.
+  model: *print5
+  steps:
+    - create: p
+    - activate: print
+    - {complete: print, jobLeaseToken: any}
+    - active: []

@@ -206,3 +206,51 @@
     - {set: weigh, variables: {kg: 6}}
     - resolve: weigh
     - variables: {p: {seen: 2, box: {kg: 6}}}
+
+- rule: An input sees an outer variable until an earlier input hides it, even with null.
+  model: |
+    start -> swap
+    swap: job in:left==right in:right==left in:spare==null in:copy==spare in:tyre.bar==2 in:seen==tyre
+  steps:
+    - {create: p, variables: {left: 1, right: 2, spare: 3, tyre: {inch: 17}}}
+    - variables: {swap: {left: 2, right: 2, spare: null, copy: null, tyre: {bar: 2}, seen: {bar: 2}}}
+
+- rule: A path in a source projects a list, and is null where it leads nowhere.
+  model: |
+    start -> swap
+    swap: job in:all==tyres.bar in:last==tyres[-1].bar in:none==tyres[0].bar in:deep==last.unit
+  steps:
+    - {create: p, variables: {tyres: [{bar: 2}, {bar: 3}]}}
+    - variables: {swap: {all: [2, 3], last: 3, none: null, deep: null}}
+
+- rule: A later output sees a nested target with its other entries, and a null variable is replaced.
+  model: |
+    start: start out:old==car out:car.tyre.bar==3 out:new==car out:trailer.axles==1
+  steps:
+    - {create: p, variables: {car: &car4 {doors: 5, tyre: {inch: 17}}, trailer: null}}
+    - variables: {p: {old: *car4, car: &pumped4 {doors: 5, tyre: {inch: 17, bar: 3}}, new: *pumped4,
+        trailer: {axles: 1}}}
+
+- rule: An interrupted task has no outputs, and those of its timer are null without a variable.
+  model: |
+    start -> swap
+    swap: job out:done==true
+    late: boundary on=swap duration=PT1H out:why==excuse
+  steps: [{create: p}, {clock: 1h}, {variables: {p: {why: null}}}, {active: []}]
+
+- rule: A secret is a placeholder in an input, and null in an output.
+  model: |
+    start -> unlock
+    unlock: job in:code='="pin " + camunda.secrets.gate' in:site==camunda.vars.env.site
+    start: start out:leak==camunda.secrets.gate
+  steps:
+    - {post: cluster-variables/global, name: site, value: west}
+    - create: p
+    - variables: {unlock: {code: pin camunda.secrets.gate, site: west}, p: {leak: null}}
+
+- rule: A secret is null in the input of an element without a job.
+  differs: Zeebe gives the placeholder. Nothing would replace it there.
+  model: |
+    start -> unlock
+    unlock: user in:code==camunda.secrets.gate
+  steps: [{create: p}, {variables: {unlock: {code: null}}}]

@@ -236,3 +236,55 @@
     - {publish: mail, correlationKey: a, businessId: b}
     - {publish: mail, correlationKey: c, businessId: b}
     - records: {p ACTIVATED: [{partitionId: 3}, {partitionId: 3}]}
+
+- rule: A start message that waited for its correlation key starts on the partition of its business id, or else on
+    its own.
+  settings: &unique5
+    ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT: 3
+    CAMUNDA_PROCESSINSTANCECREATION_BUSINESSIDUNIQUENESSENABLED: true
+  model: &desk5 |
+    start -> idle
+    mail: start message=mail
+    mail -> answer
+  steps:
+    - &mail5 {publish: mail, correlationKey: a, businessId: b, timeToLive: 3600000}
+    - {create: p, businessId: b, status: 409}
+    - {publish: mail, correlationKey: a, businessId: c}
+    - *mail5
+    - {publish: mail, correlationKey: a, timeToLive: 3600000}
+    - clock: 2m
+    - count: {p ACTIVATED: 1}
+    - complete: answer
+    - clock: 2m
+    - complete: answer
+    - clock: 2m
+    - records: {p ACTIVATED: [{partitionId: 3}, {partitionId: 3}, {partitionId: 2, businessId: ''}]}
+
+- rule: A start message that waited for its correlation key still needs its business id to be free.
+  settings: *unique5
+  model: *desk5
+  steps:
+    - {publish: mail, correlationKey: a, businessId: c}
+    - *mail5
+    - {create: p, businessId: b}
+    - complete: answer
+    - clock: 2m
+    - jobs: [idle]
+
+- rule: A start message without a time to live is lost if another partition holds its business id.
+  settings: *unique5
+  model: *desk5
+  steps:
+    - {create: p, businessId: b}
+    - {publish: mail, correlationKey: a, businessId: b}
+    - clock: 2m
+    - complete: idle
+    - clock: 2m
+    - jobs: []
+
+- rule: A message expires as soon as it has started an instance on another partition.
+  settings: *unique5
+  model: *desk5
+  steps:
+    - *mail5
+    - records: {MESSAGE EXPIRED: [{name: mail, partitionId: 2}]}

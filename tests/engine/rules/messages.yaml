@@ -292,3 +292,60 @@
   steps:
     - {create: p, variables: {ship: k}}
     - records: {MESSAGE_SUBSCRIPTION CREATED: {elementId: '', rootProcessInstanceKey: -1}}
+
+- rule: A business id selects the instance also if the message is on another partition.
+  settings: &partitions5
+    ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT: 3
+  model: &far5 |
+    start -> wait
+    wait: catch message=paid key='="a"'
+  steps:
+    - {create: p, businessId: b}
+    - records: {p ACTIVATED: {partitionId: 3}, MESSAGE_SUBSCRIPTION CREATED: {partitionId: 2, businessId: b}}
+    - {publish: paid, correlationKey: a, businessId: c}
+    - count: {MESSAGE_SUBSCRIPTION CORRELATING: 0}
+    - {correlate: paid, correlationKey: a, businessId: b, variables: {sum: 4}}
+    - variables: {p: {sum: 4}}
+
+- rule: A suspension closes a subscription on another partition, and a resumption gets the message buffered there.
+  settings: *partitions5
+  model: *far5
+  steps:
+    - {create: p, businessId: b}
+    - post: process-instances/$element:p/suspension
+    - {correlate: paid, correlationKey: a, status: 404}
+    - {publish: paid, correlationKey: a, timeToLive: 60000}
+    - active: [p, wait]
+    - post: process-instances/$element:p/resumption
+    - active: []
+    - records:
+        p ACTIVATED: {partitionId: 3}
+        MESSAGE_SUBSCRIPTION CREATED: [{partitionId: 2}, {partitionId: 2}]
+        MESSAGE_SUBSCRIPTION DELETED: [{partitionId: 2}]
+
+- rule: Each buffered message of another partition starts a non-interrupting event sub-process once.
+  settings: *partitions5
+  model: |
+    start -> serve
+    onTip: eventSubProcess
+      tip: start message=tip key='="a"' nonInterrupting
+  steps:
+    - &tip5 {publish: tip, correlationKey: a, timeToLive: 3600000}
+    - *tip5
+    - {create: p, businessId: b}
+    - *tip5
+    - clock: 5m
+    - count: {tip COMPLETED: 3}
+
+- rule: Of buffered messages for two interrupting boundary events, that of the last in the document wins.
+  model: |
+    start -> serve
+    paid: boundary on=serve message=paid key='="k"'
+    left: boundary on=serve message=left key='="k"'
+    paid -> thank
+    left -> chase
+  steps:
+    - {publish: paid, timeToLive: 60000}
+    - {publish: left, timeToLive: 60000}
+    - create: p
+    - jobs: [chase]

@@ -323,3 +323,238 @@
     - {migrate: p, map: {rent: rent, undo: back}}
     - complete: rent
     - jobs: [release]
+
+- rule: The events of a gateway are neither detached, merged nor changed in type.
+  model: |
+    start -> race -> soon -> after
+    race -> late
+    race -> bell
+    race: eventBasedGateway
+    soon: catch duration=PT1H
+    late: catch duration=PT2H
+    after: catch duration=PT3H
+    bell: catch signal=rang
+  steps:
+    - create: p
+    - {migrate: p, map: {race: race, soon: after}, status: 409}
+    - {migrate: p, map: {race: race, soon: late, late: late}, status: 409}
+    - {migrate: p, map: {race: race, soon: bell}, status: 409}
+
+- rule: The start of an event sub-process is not mapped into another scope, and its message is opened anew if unmapped.
+  model: |
+    start -> trip
+    trip: subProcess
+      start2 -> rent
+    called: eventSubProcess
+      call: start message=called key==phone
+  steps:
+    - {create: p, variables: {phone: a, address: b}}
+    - deploy: |
+        start -> trip
+        trip: subProcess
+          start2 -> rent
+          mailed: eventSubProcess
+            mail: start message=mailed key==address
+            mail -> read
+    - {migrate: p, map: {trip: trip, rent: rent, call: mail}, status: 409}
+    - {migrate: p, map: {trip: trip, rent: rent}}
+    - {publish: called, correlationKey: a}
+    - {publish: mailed, correlationKey: b}
+    - active: [p, trip, mailed, read]
+
+- rule: A migration is rejected if a new timer or signal cannot be evaluated.
+  model: |
+    start -> rent -> clean -> check
+    dry: boundary on=clean duration==missing
+    bell: boundary on=check signal==missing
+    dry -> end
+    bell -> end
+  steps:
+    - create: p
+    - {migrate: p, map: {rent: clean}, status: 409}
+    - {migrate: p, map: {rent: check}, status: 409}
+
+- rule: Conditional event sub-processes are migrated while they run, and their starts are mapped, closed and opened.
+  model: &watched6 |
+    start -> rent
+    worn: eventSubProcess
+      far: start condition==miles>100 nonInterrupting
+      far -> service
+  steps:
+    - create: p
+    - {set: p, variables: {miles: 101}}
+    - {set: p, variables: {miles: 102}}
+    - deploy: {next.bpmn: *watched6}
+    - {migrate: p, map: {rent: rent, worn: worn, service: service, far: far}}
+    - count: {worn MIGRATED: 2, worn ACTIVATED: 2, CONDITIONAL_SUBSCRIPTION MIGRATED far: 1}
+    - deploy: |
+        start -> rent
+        empty: eventSubProcess
+          dry: start condition==fuel<1
+          dry -> tow
+    - {migrate: p, map: {rent: rent, worn: empty, service: tow}}
+    - {set: p, variables: {miles: 103}}
+    - jobs: [rent, service, service]
+    - {set: p, variables: {fuel: 0}}
+    - {migrate: p, map: {empty: empty, tow: tow}}
+    - jobs: [tow]
+    - count: {CONDITIONAL_SUBSCRIPTION CREATED dry: 1}
+
+- rule: A compensation is not mapped out of its sub-process, and is dropped without a mapping.
+  model: |
+    start -> prepare -> rent
+    prepare: subProcess
+      start2 -> book
+      undo: boundary on=book handler=refund
+      refund: job isForCompensation
+  steps:
+    - create: p
+    - complete: book
+    - deploy: |
+        start -> reserve -> rent -> revert
+        revert: throw compensate
+        back: boundary on=reserve handler=release
+        release: job isForCompensation
+    - {migrate: p, map: {rent: rent, undo: none}, status: 400}
+    - {migrate: p, map: {rent: rent, undo: back}, status: 409}
+    - {migrate: p, map: {rent: rent}}
+    - records: {COMPENSATION_SUBSCRIPTION DELETED: {processDefinitionKey: $definition:p#1}}
+    - complete: rent
+    - active: []
+
+- rule: A mapped timer stays if an unmapped event had the id of its target.
+  model: |
+    start -> rent
+    first: boundary on=rent duration=PT1H
+    second: boundary on=rent duration=PT2H
+    first -> remind
+    second -> tow
+  steps:
+    - create: p
+    - deploy: "start -> rent\nsecond -> remind\nsecond: boundary on=rent duration=PT1H"
+    - {migrate: p, map: {rent: rent, first: second}}
+    - clock: 1h
+    - jobs: [remind]
+
+- rule: A mapped signal stays if an unmapped event had the id of its target.
+  model: |
+    start -> rent
+    first: boundary on=rent signal=rang
+    second: boundary on=rent signal=honked
+    first -> remind
+    second -> tow
+  steps:
+    - create: p
+    - deploy: "start -> rent\nsecond -> remind\nsecond: boundary on=rent signal=rang"
+    - {migrate: p, map: {rent: rent, first: second}}
+    - signal: rang
+    - jobs: [remind]
+
+- rule: A mapped message stays if an unmapped event had the id of its target.
+  model: |
+    start -> rent
+    first: boundary on=rent message=called key==phone
+    second: boundary on=rent message=mailed key==phone
+    first -> remind
+    second -> tow
+  steps:
+    - {create: p, variables: {phone: k}}
+    - deploy: "start -> rent\nsecond -> remind\nsecond: boundary on=rent message=called key==phone"
+    - {migrate: p, map: {rent: rent, first: second}}
+    - publish: called
+    - jobs: [remind]
+
+- rule: A mapped condition stays if an unmapped event had the id of its target.
+  model: |
+    start -> rent
+    first: boundary on=rent condition==miles>100
+    second: boundary on=rent condition==fuel<1
+    first -> remind
+    second -> tow
+  steps:
+    - create: p
+    - deploy: "start -> rent\nsecond -> remind\nsecond: boundary on=rent condition==miles>100"
+    - {migrate: p, map: {rent: rent, first: second}}
+    - {set: p, variables: {miles: 200}}
+    - jobs: [remind]
+
+- rule: Two mapped events can exchange their ids.
+  model: |
+    start -> rent
+    first: boundary on=rent duration=PT1H nonInterrupting
+    second: boundary on=rent duration=PT2H nonInterrupting
+    call: boundary on=rent message=called key='="k"' nonInterrupting
+    mail: boundary on=rent message=mailed key='="k"' nonInterrupting
+    far: boundary on=rent condition==miles>100 nonInterrupting
+    dry: boundary on=rent condition==fuel<1 nonInterrupting
+    first -> remind
+    second -> tow
+    call -> talk
+    mail -> read
+    far -> service
+    dry -> fill
+  steps:
+    - create: p
+    - {migrate: p, map: {rent: rent, first: second, second: first, call: mail, mail: call, far: dry, dry: far}}
+    - clock: 1h
+    - publish: called
+    - jobs: [rent, tow, read]
+    - clock: 1h
+    - publish: mailed
+    - {set: p, variables: {miles: 200, fuel: 0}}
+    - jobs: [rent, tow, read, remind, talk, service, fill]
+
+- rule: An escalation's event sub-process has the target's code, and is migrated while it runs.
+  model: "start -> rent\nraised: eventSubProcess\n  told: start escalation=dent"
+  steps:
+    - create: p
+    - deploy: &raised6 |
+        start -> rent -> tell -> clean
+        tell: throw escalation=wreck
+        raised: eventSubProcess
+          heard: start escalation=wreck
+          heard -> tow
+    - {migrate: p, map: {rent: rent, told: heard}}
+    - complete: rent
+    - deploy: {next.bpmn: *raised6}
+    - {migrate: p, map: {raised: raised, tow: tow}}
+    - complete: tow
+    - active: []
+
+- rule: An error event needs no mapping, and one that the target lacks catches nothing.
+  model: "start -> rent\nflat -> end\nflat: boundary on=rent error=flat"
+  steps:
+    - create: p
+    - create: p
+    - deploy: "start -> rent\ndent -> repair\ndent: boundary on=rent error=dent"
+    - {migrate: p#1, map: {rent: rent}}
+    - {migrate: p#2, map: {rent: rent}}
+    - {throw: rent, errorCode: dent}
+    - {throw: rent, errorCode: flat}
+    - jobs: [repair]
+    - records: {INCIDENT CREATED: [{errorType: UNHANDLED_ERROR_EVENT}]}
+
+- rule: Signals are kept and opened side by side, also for event sub-processes, and close under their old names.
+  model: |
+    start -> rent
+    bell: boundary on=rent signal=rang
+    bell -> end
+    watched: eventSubProcess
+      lamp: start signal=lit nonInterrupting
+  steps:
+    - create: p
+    - deploy: |
+        start -> rent
+        horn: boundary on=rent signal=honked
+        flag: boundary on=rent signal=waved
+        horn -> end
+        flag -> stop
+        seen: eventSubProcess
+          flash: start signal=flashed nonInterrupting
+          flash -> look
+    - {migrate: p, map: {rent: rent, bell: horn, lamp: flash}}
+    - signal: honked
+    - signal: lit
+    - signal: waved
+    - jobs: [look, stop]
+    - records: {SIGNAL_SUBSCRIPTION DELETED horn: {signalName: rang, processDefinitionKey: $definition:p}}

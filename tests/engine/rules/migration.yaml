@@ -512,3 +512,154 @@
     - resolve: pick
     - complete: fetch
     - variables: {p: {bins: [1, 2, null]}}
+
+- rule: Two active elements can be mapped to one, and remain two tokens.
+  model: "start -> and -> sand\nand -> prime"
+  steps:
+    - create: p
+    - deploy: start -> prepare -> paint
+    - {migrate: p, map: {sand: prepare, prime: prepare}}
+    - complete: sand
+    - complete: prime
+    - jobs: [paint, paint]
+
+- rule: A migration repairs a missing decision, a failed script and a missing form.
+  model: |
+    start -> and -> price
+    and -> mix
+    and -> sign
+    price: businessRuleTask calledDecision.decisionId=none calledDecision.resultVariable=old
+    mix: scriptTask script.expression==assert(1,false) script.resultVariable=old
+    sign: user formDefinition.formId=none
+  steps:
+    - create: p
+    - deploy:
+        rates.dmn: "rate: 40"
+        p.bpmn: |
+          start -> and -> quote
+          and -> blend
+          and -> agree
+          quote: businessRuleTask calledDecision.decisionId=rate calledDecision.resultVariable=rate
+          blend: scriptTask script.expression==3 script.resultVariable=litres
+          agree: user
+    - {migrate: p, map: {price: quote, mix: blend, sign: agree}}
+    - resolve: price
+    - resolve: mix
+    - resolve: sign
+    - variables: {p: {rate: 40, litres: 3}}
+    - count: {DECISION_EVALUATION EVALUATED quote: 1, USER_TASK CREATED agree: 1}
+
+- rule: A converted user task keeps its deployed or external form and its dates, and loses an embedded form.
+  model:
+    sheet.form: '{"id": "sheet", "components": []}'
+    p.bpmn: |
+      start -> and -> measure
+      <zeebe:userTaskForm id="inline">{}</zeebe:userTaskForm>
+      and -> choose
+      and -> sign
+      measure: userTask formDefinition.formId=sheet taskSchedule.dueDate=2031-04-01T09:30+01:00
+      choose: userTask formDefinition.formKey=palette taskSchedule.followUpDate=2031-05-01T09:30+01:00
+      sign: userTask formDefinition.formKey=camunda-forms:bpmn:inline
+  steps:
+    - create: p
+    - deploy: &managed6 "start -> measure -> choose -> sign\nmeasure: user\nchoose: user\nsign: user"
+    - {migrate: p, map: {measure: measure, choose: choose, sign: sign}}
+    - records:
+        USER_TASK CREATED measure: {formKey: $form:sheet, externalFormReference: "", dueDate: "2031-04-01T09:30+01:00"}
+        USER_TASK CREATED choose: {formKey: -1, externalFormReference: palette, followUpDate: "2031-05-01T09:30+01:00"}
+        USER_TASK CREATED sign: {formKey: -1, externalFormReference: "", priority: 50, changedAttributes: []}
+        JOB CANCELED sign: {jobToUserTaskMigration: true}
+    - {post: user-tasks/$task:sign/assignment, assignee: uma}
+    - post: user-tasks/$task:sign/completion
+    - active: [p, measure, choose]
+
+- rule: A job-based user task that has no job yet is not converted.
+  model: "start -> sign\nsign: userTask formDefinition.formId=none"
+  steps:
+    - create: p
+    - deploy: *managed6
+    - {migrate: p, map: {sign: sign}, status: 409}
+
+- rule: Each iteration of a job-based user task is converted.
+  model: "start -> sign\nsign: userTask each==[1,2]"
+  steps:
+    - create: p
+    - deploy: "start -> agree -> paint\nagree: user each==[1,2]"
+    - {migrate: p, map: {sign: agree}}
+    - jobs: []
+    - post: user-tasks/$task:agree#1/completion
+    - post: user-tasks/$task:agree#2/completion
+    - active: [p, paint]
+
+- rule: After its caller is migrated, the records of a called instance have the new path.
+  model:
+    p.bpmn: "start -> hire\nhire: callActivity calls=crew"
+    crew.bpmn: "crew: process\n  start -> sand -> paint"
+  steps:
+    - create: p
+    - deploy: "start -> hire -> clean\nhire: callActivity calls=crew\nclean: callActivity calls=crew"
+    - {migrate: p, map: {hire: hire}}
+    - complete: sand
+    - records:
+        paint ACTIVATING: {processDefinitionPath: [$definition:p#2, $definition:crew], callingElementPath: [1]}
+
+- rule: A join with a waiting token is mapped to a gateway of its type with at least as many flows.
+  model: |
+    start -> and -> sand -> and2 -> and3 -> paint -> and4 -> or
+    and -> fill -> and2
+    and -> tape -> and2
+    and3 -> air -> and4
+    paint -> or
+    air -> or
+  steps:
+    - create: p
+    - complete: sand
+    - {migrate: p, map: {fill: fill, tape: tape, sand-and2: sand-and2}, status: 400}
+    - {migrate: p, map: {fill: fill, tape: tape, and2: or, sand-and2: air-or}, status: 400}
+    - {migrate: p, map: {fill: fill, tape: tape, and2: and4, sand-and2: air-and4}, status: 400}
+
+- rule: A token is mapped to the flow that another waiting token leaves.
+  model: "start -> and -> sand -> and2 -> paint\nand -> fill -> and2\nand -> tape -> and2"
+  steps:
+    - create: p
+    - complete: sand
+    - complete: fill
+    - {migrate: p, map: {tape: tape, and2: and2, sand-and2: fill-and2, fill-and2: sand-and2}}
+    - complete: tape
+    - complete: paint
+    - active: []
+
+- rule: The tokens at a join in a sub-process are migrated, and skip what the target inserts before their flows.
+  model: "start -> room\nroom: subProcess each==[1,2]\n  start2 -> and -> sand -> and2\n  and -> tape -> and2"
+  steps:
+    - create: p
+    - complete: sand
+    - deploy: |
+        start -> hall
+        hall: subProcess each==[1,2]
+          start2 -> and -> sand -> dust -> and3 -> paint
+          and -> tape -> and3
+    - {migrate: p, map: {room: hall, sand: sand, tape: tape, and2: and3, sand-and2: dust-and3}}
+    - complete: tape
+    - complete: tape
+    - complete: sand
+    - jobs: [paint, dust]
+
+- rule: Mapping an inner instance does not map its ad-hoc sub-process, and other elements have none.
+  model: &rooms6 "start -> room\nroom: adHocSubProcess each==[1,2]\n  sand"
+  steps:
+    - create: p
+    - {migrate: p, map: {room#innerInstance: room#innerInstance}, status: 409}
+    - {migrate: p, map: {room: room, sand#innerInstance: sand#innerInstance}, status: 400}
+    - {migrate: p, map: {room: room, "#innerInstance": "#innerInstance"}, status: 400}
+
+- rule: Each iteration of a migrated ad-hoc sub-process lists the new elements.
+  model: *rooms6
+  steps:
+    - create: p
+    - deploy: "start -> room\nroom: adHocSubProcess each==[1,2]\n  polish"
+    - {migrate: p, map: {room: room}}
+    - records:
+        VARIABLE UPDATED adHocSubProcessElements:
+          - {scopeKey: $element:room#2, value: ~polish, processDefinitionKey: $definition:p}
+          - {scopeKey: $element:room#3, value: ~polish}

@@ -455,3 +455,145 @@
     - {modify: p, terminateInstructions: [{elementId: wait}], activateInstructions: [{elementId: wait}]}
     - publish: ready
     - active: [p, serve]
+
+- rule: Each token that is moved out of an iteration becomes a token of its own, after the emptied scopes end.
+  model: &garden6 |
+    start -> garden -> rest
+    garden: subProcess
+      start2 -> bed -> sweep
+      bed: subProcess each==[1,2]
+        start3 -> and -> dig -> sow
+        and -> weed
+  steps:
+    - create: p
+    - modify: p
+      moveInstructions:
+        - {sourceElementInstruction: &dig6 {sourceType: byId, sourceElementId: dig}, targetElementId: rest}
+        - {sourceElementInstruction: {sourceType: byId, sourceElementId: weed}, targetElementId: rest}
+    - active: [p, rest, rest, rest, rest]
+    - count: {sweep ACTIVATING: 0}
+
+- rule: The target of a move is activated after all that the move terminates.
+  model: *garden6
+  steps:
+    - create: p
+    - modify: p
+      moveInstructions:
+        - {sourceElementInstruction: {sourceType: byId, sourceElementId: garden}, targetElementId: rest}
+    - order: [dig TERMINATED, bed TERMINATED, garden TERMINATED, rest ACTIVATED]
+
+- rule: A move by key takes one token, to its own iteration or to a named one.
+  model: *garden6
+  steps:
+    - create: p
+    - modify: p
+      moveInstructions:
+        - sourceElementInstruction: &one6 {sourceType: byKey, sourceElementInstanceKey: $element:dig#1}
+          targetElementId: sow
+          ancestorScopeInstruction: {ancestorScopeType: direct, ancestorElementInstanceKey: $element:bed#3}
+        - sourceElementInstruction: {sourceType: byKey, sourceElementInstanceKey: $element:weed#1}
+          targetElementId: sow
+          ancestorScopeInstruction: {ancestorScopeType: sourceParent}
+        - sourceElementInstruction: {sourceType: byKey, sourceElementInstanceKey: $element:weed#2}
+          targetElementId: sweep
+          ancestorScopeInstruction: &inferred6 {ancestorScopeType: inferred}
+    - active: [p, garden, bed, bed, bed, dig, sow, sow, sweep]
+    - records: {sow ACTIVATED: [{flowScopeKey: $element:bed#3}, {flowScopeKey: $element:bed#2}]}
+
+- rule: The source of a move belongs to the instance, and no instruction is blank or names its element twice.
+  model: *garden6
+  steps:
+    - create: p
+    - create: p
+    - &foreign6 {modify: p, moveInstructions: [{sourceElementInstruction: *one6, targetElementId: rest}], status: 400}
+    - cancel: p#1
+    - *foreign6
+    - {modify: p, moveInstructions: [{sourceElementInstruction: *dig6, targetElementId: " "}], status: 400}
+    - modify: p
+      moveInstructions: [{sourceElementInstruction: {sourceType: byId, sourceElementId: " "}, targetElementId: rest}]
+      status: 400
+    - {modify: p, terminateInstructions: [{elementId: " "}], status: 400}
+    - {modify: p, terminateInstructions: [{}], status: 400}
+    - {modify: p, terminateInstructions: [{elementId: dig, elementInstanceKey: $element:weed}], status: 400}
+
+- rule: A scope is replaced by a new one only if the activation names an outer ancestor.
+  model: *garden6
+  steps:
+    - create: p
+    - modify: p
+      terminateInstructions: &whole6 [{elementId: garden}]
+      activateInstructions: [{elementId: sweep}, {elementId: rest}]
+      status: 400
+    - modify: p
+      terminateInstructions: *whole6
+      activateInstructions: [{elementId: sweep, ancestorElementInstanceKey: $element:garden}]
+      status: 400
+    - modify: p
+      terminateInstructions: *whole6
+      activateInstructions: [{elementId: sweep, ancestorElementInstanceKey: $element:p}]
+    - active: [p, garden, sweep]
+    - records: {sweep ACTIVATING: {elementInstancePath: [[$element:p, $element:garden#2, $element:sweep]]}}
+
+- rule: A repeated activation gives several bodies, and a move makes one token of each.
+  model: &rows6 "start -> dig -> rest\ndig: job each==[1,2]"
+  steps:
+    - create: p
+    - {modify: p, activateInstructions: [{elementId: dig}, {elementId: dig}]}
+    - count: {JOB CREATED dig: 6}
+    - {modify: p, moveInstructions: [{sourceElementInstruction: *dig6, targetElementId: rest}]}
+    - active: [p, rest, rest, rest]
+
+- rule: All iterations that a modification terminates begin to terminate before the first one ends.
+  model: *rows6
+  steps:
+    - create: p
+    - {modify: p, terminateInstructions: [{elementId: dig}]}
+    - order: [dig TERMINATING, dig TERMINATING, dig TERMINATING, dig TERMINATED, dig TERMINATED, dig TERMINATED]
+
+- rule: Tokens of a repeated ad-hoc sub-process move within their inner instances, and end when it is moved.
+  model: |
+    start -> chores -> rest
+    chores: adHocSubProcess each==[1,2] adHoc.activeElementsCollection='=["dig"]'
+      dig
+      sow
+  steps:
+    - create: p
+    - modify: p
+      moveInstructions: [{sourceElementInstruction: *dig6, targetElementId: sow, ancestorScopeInstruction: *inferred6}]
+    - records:
+        sow ACTIVATED: [{flowScopeKey: $element:dig#1@flowScopeKey}, {flowScopeKey: $element:dig#2@flowScopeKey}]
+    - modify: p
+      moveInstructions:
+        - {sourceElementInstruction: {sourceType: byId, sourceElementId: chores}, targetElementId: rest}
+    - active: [p, rest]
+
+- rule: A move closes the conditions of its source and opens those of its targets.
+  model: |
+    start -> dig -> sow -> wet -> rest
+    mud: boundary on=dig condition==rain
+    flood: boundary on=sow condition==rain
+    wet: catch condition==rain
+    mud -> wash
+    flood -> drain
+  steps:
+    - create: p
+    - modify: p
+      moveInstructions: [{sourceElementInstruction: *dig6, targetElementId: sow}]
+      activateInstructions: [{elementId: wet}]
+    - count: {CONDITIONAL_SUBSCRIPTION DELETED mud: 1}
+    - {set: p, variables: {rain: true}}
+    - jobs: [drain, rest]
+
+- rule: A call that is activated in a called instance keeps the root and the path of its callers.
+  model:
+    p.bpmn: "start -> hire\nhire: callActivity calls=q"
+    q.bpmn: "q: process\n  start -> dig -> order\n  order: callActivity calls=r"
+    r.bpmn: "r: process\n  start -> deliver"
+  steps:
+    - create: p
+    - {modify: q, moveInstructions: [{sourceElementInstruction: *dig6, targetElementId: order}]}
+    - records:
+        r ACTIVATING:
+          {rootProcessInstanceKey: $element:p, processDefinitionPath: [$definition:p, $definition:q, $definition:r]}
+    - complete: deliver
+    - active: []

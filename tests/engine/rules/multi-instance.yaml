@@ -244,3 +244,25 @@
     - {create: p, variables: {sum: 0}}
     - count: {review COMPLETED: 2, p COMPLETED: 1}
     - variables: {p: {sum: 8}}
+
+- rule: Without an output element, the result of the last instance overwrites the others.
+  model: |
+    start -> bid
+    bid: job each==[1,2] item=lot
+  steps:
+    - create: p
+    - {complete: bid#2, variables: {price: 20}}
+    - {complete: bid#1, variables: {price: 10}}
+    - variables: {p: {price: 10}}
+
+- rule: An inner loop begins with a new counter and a new output collection in each outer instance.
+  model: |
+    start -> day
+    day: subProcess each==[7,8] sequential
+      start2 -> bid
+      bid: scriptTask each==[5,6] sequential collect==round into=rounds out:round==loopCounter
+        <zeebe:script expression="=0" resultVariable="price"/>
+  steps:
+    - create: p
+    - records: {VARIABLE UPDATED rounds: [&half4 {value: '[1,null]'}, &full4 {value: '[1,2]'}, *half4, *full4]}
+    - variables: {p: {rounds: [1, 2]}}

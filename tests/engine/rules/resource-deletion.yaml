@@ -156,3 +156,113 @@
     - post: resources/$resource:fonts.txt/deletion
     - count: {PROCESS DELETED: 3, DECISION DELETED: 3, FORM DELETED: 3, RESOURCE DELETED: 3}
     - records: {FORM DELETED proof: {formKey: $form:proof, version: 1, resourceName: proof.form}}
+
+- rule: Only the latest version that is neither draining nor deleted has start events.
+  model: &starts6 |
+    start -> bake
+    tick: start cycle=R/PT1H
+    order: start message=order
+    bell: start signal=bell
+    low: start condition==stock<3
+  steps:
+    - deploy: {b.bpmn: *starts6}
+    - deploy: {c.bpmn: *starts6}
+    - create: p
+    - post: resources/$definition:p#3/deletion
+    - post: resources/$definition:p#2/deletion
+    - clock: 1h
+    - publish: order
+    - signal: bell
+    - &low6 {post: conditionals/evaluation, variables: {stock: 1}}
+    - deploy: {c.bpmn: *starts6}
+    - clock: 1h
+    - publish: order
+    - signal: bell
+    - *low6
+    - records:
+        tick COMPLETED: &versions6 [{version: 1}, {version: 4}]
+        order COMPLETED: *versions6
+        bell COMPLETED: *versions6
+        low COMPLETED: *versions6
+
+- rule: A new version closes the start events that an old one got back from a draining version without any.
+  model: *starts6
+  steps:
+    - deploy: start -> bake
+    - create: p
+    - &delete6 {post: resources/$definition:p/deletion}
+    - deploy: start -> bake
+    - clock: 1h
+    - publish: order
+    - signal: bell
+    - *low6
+    - count: {p ACTIVATED: 1, PROCESS CREATED: 3}
+
+- rule: A creation by id passes over draining versions, and finds nothing if all are draining.
+  model: start -> bake
+  steps:
+    - deploy: start -> knead
+    - create: p
+    - *delete6
+    - {create: p, answer: {processDefinitionVersion: 1}}
+    - post: resources/$definition:p#1/deletion
+    - {create: p, status: 404}
+
+- rule: No binding calls a draining version, which is deleted when its last called instance ends.
+  model:
+    oven.bpmn: "oven: process versionTag.value=hot\n  start -> bake"
+    p.bpmn: |
+      start -> first
+      start -> knead -> latest
+      knead -> bound
+      knead -> tagged
+      first: callActivity calls=oven
+      latest: callActivity calls=oven
+      bound: callActivity calls=oven calledElement.bindingType=deployment
+      tagged: callActivity calls=oven calledElement.bindingType=versionTag calledElement.versionTag=hot
+  steps:
+    - create: p
+    - post: resources/$definition:oven/deletion
+    - complete: knead
+    - incidents: [latest CALLED_ELEMENT_ERROR, bound CALLED_ELEMENT_ERROR, tagged CALLED_ELEMENT_ERROR]
+    - complete: bake
+    - order: [oven COMPLETED, PROCESS DELETED oven]
+
+- rule: A process without instances is recorded as draining too, and at last as fully deleted.
+  model: start
+  steps:
+    - *delete6
+    - order: [RESOURCE_DELETION DELETING, PROCESS DRAINING, PROCESS DELETED, RESOURCE_DELETION DELETED]
+    - count: {PROCESS FULLY_DELETED: 1}
+
+- rule: The history of a deleted process stays, and can be deleted later.
+  model: start
+  steps:
+    - create: p
+    - *delete6
+    - get: process-instances/$element:p
+    - &purge6 {post: resources/$definition:p/deletion, deleteHistory: true}
+    - &done6 {until: BATCH_OPERATION_LIFECYCLE_MANAGEMENT COMPLETED}
+    - {get: process-instances/$element:p, status: 404}
+    - {get: process-definitions/$definition:p, status: 404}
+
+- rule: A deletion with history records each instance and the definition.
+  model: start
+  steps:
+    - create: p
+    - *purge6
+    - *done6
+    - records:
+        HISTORY_DELETION DELETED:
+          - {resourceKey: $element:p, resourceType: PROCESS_INSTANCE}
+          - {resourceKey: $definition:p, resourceType: PROCESS_DEFINITION}
+
+- rule: The evaluations of a deleted decision file stay, and can be deleted later.
+  model: {recipe.dmn: "flour: 500"}
+  steps:
+    - {post: decision-definitions/evaluation, decisionDefinitionId: flour}
+    - post: resources/$drg:recipe/deletion
+    - {post: decision-instances/search, answer: {page: {totalItems: 1}}}
+    - {post: resources/$drg:recipe/deletion, deleteHistory: true}
+    - *done6
+    - {post: decision-instances/search, answer: {items: []}}

@@ -204,3 +204,17 @@
     - create: p
     - jobs: [announce]
     - count: {JOB CREATED fly: 0}
+
+- rule: Many signals of one instance each start an instance at the signal start event, not at the none start event.
+  model: |
+    p: process
+      start -> towers
+      towers: subProcess 'each==for n in 1..30 return n'
+        start2 -> toll
+        toll: end signal=bell
+    town: process
+      start3 -> end
+      heard: start signal=bell
+  steps:
+    - create: p
+    - count: {heard COMPLETED: 30, start3 ACTIVATED: 0}

@@ -238,3 +238,16 @@
     - {complete: weed, variables: {bags: 3}}
     - order: [quit COMPLETED, water TERMINATED, help COMPLETED, hire COMPLETED, rest ACTIVATED]
     - variables: {p: {bags: 3}}
+
+- rule: A scope subscribes with the variables of its start event, even if a modification skips that event.
+  model: |
+    start: start out:wait==express listener:end=check
+    start -> pack
+    late: eventSubProcess
+      overdue: start duration='=if wait then "PT1H" else "P7D"'
+  steps:
+    - {create: p, variables: {express: true}}
+    - count: {TIMER CREATED: 0}
+    - {modify: p, activateInstructions: [{elementId: pack}]}
+    - complete: check
+    - records: {TIMER CREATED: [{dueDate: $time:2031-01-06T01:00:00Z}]}

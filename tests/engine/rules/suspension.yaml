@@ -60,3 +60,47 @@
     - active: []
     - jobs: []
     - count: {rest COMPLETED: 0}
+
+- rule: An instance that a due timer ends is recorded as resumed once, before its end.
+  model: "start -> and -> mash\nand -> rest -> stop\nrest: catch duration=PT1H\nstop: end terminate"
+  steps:
+    - create: p
+    - &suspend6 {post: process-instances/$element:p/suspension}
+    - clock: 1h
+    - {post: process-instances/$element:mash/resumption, status: 404}
+    - &resume6 {post: process-instances/$element:p/resumption}
+    - order: [PROCESS_INSTANCE RESUMED, p COMPLETED]
+    - count: {PROCESS_INSTANCE RESUMED: 1}
+
+- rule: The end listener of an instance that ends at its resumption can be completed.
+  model: |
+    p: process listener:end=log
+      start -> mash
+      late: boundary on=mash duration=PT1H
+      late -> end
+  steps:
+    - create: p
+    - *suspend6
+    - clock: 1h
+    - *resume6
+    - {activate: mash, answer: {jobs: []}}
+    - {activate: log, answer: {jobs: [{elementId: p}]}}
+    - complete: log
+    - active: []
+
+- rule: What a suspension has held back happens in its order of arrival, before the instance counts as resumed.
+  model:
+    p.bpmn: "start -> buy -> mash\nbuy: callActivity calls=shop each==[1,2,3] collect==kilos into=sacks"
+    shop.bpmn: "shop: process\n  start -> pay"
+  steps:
+    - create: p
+    - *suspend6
+    - {complete: pay#3, variables: {kilos: 30}}
+    - {complete: pay#1, variables: {kilos: 10}}
+    - {complete: pay#2, variables: {kilos: 20}}
+    - count: {BUFFERED_COMMAND BUFFERED: 3}
+    - *resume6
+    - order: [PROCESS_INSTANCE RESUMING, &next6 BUFFERED_COMMAND DRAINED, *next6, *next6, PROCESS_INSTANCE RESUMED]
+    - records:
+        buy COMPLETED: [{key: $element:buy#4}, {key: $element:buy#2}, {key: $element:buy#3}, {key: $element:buy#1}]
+    - {activate: mash, answer: {jobs: [{variables: {sacks: [10, 20, 30]}}]}}

@@ -251,3 +251,43 @@
     - post: resources/$resource:robot#1/deletion
     - create: p
     - incidents: [a RESOURCE_NOT_FOUND, b RESOURCE_NOT_FOUND]
+
+- rule: The binding selects the version of a decision, whose id may be an expression.
+  model:
+    toll.dmn: 'toll @winter: 1'
+    p.bpmn: |
+      start -> a -> b -> c
+      a: businessRuleTask calledDecision.decisionId==table calledDecision.resultVariable=a
+      b: businessRuleTask
+        <zeebe:calledDecision decisionId="=table" resultVariable="b" bindingType="deployment"/>
+      c: businessRuleTask
+        <zeebe:calledDecision decisionId="=table" resultVariable="c" bindingType="versionTag" versionTag="winter"/>
+  steps:
+    - deploy: {toll.dmn: 'toll @winter: 2'}
+    - &summer4 {deploy: {toll.dmn: 'toll @summer: 3'}}
+    - {create: p, variables: {table: toll}}
+    - variables: {p: {table: toll, a: 3, b: 1, c: 2}}
+
+- rule: The version tag of a decision may be an expression.
+  model:
+    toll.dmn: 'toll @winter: 1'
+    p.bpmn: |
+      start -> a
+      a: businessRuleTask
+        <zeebe:calledDecision decisionId="toll" resultVariable="a" bindingType="versionTag" versionTag="=season"/>
+  steps: [*summer4, {create: p, variables: {season: winter}}, {variables: {p: {season: winter, a: 1}}}]
+
+- rule: A decision's rule without an id gets one from the decision, its version and its position.
+  model:
+    toll.dmn: >-
+      <definitions xmlns="https://www.omg.org/spec/DMN/20191111/MODEL/" id="tolls" name="tolls" namespace="urn:rules">
+      <decision id="toll" name="toll"><decisionTable><input id="i"><inputExpression><text>2</text></inputExpression>
+      </input><output id="o"/><rule><inputEntry><text>2</text></inputEntry><outputEntry><text>9</text></outputEntry>
+      </rule></decisionTable></decision></definitions>
+    p.bpmn: |
+      start -> a
+      a: businessRuleTask calledDecision.decisionId=toll calledDecision.resultVariable=a
+  steps:
+    - create: p
+    - records:
+        DECISION_EVALUATION EVALUATED: {evaluatedDecisions: [{matchedRules: [{ruleId: ZB_SYNTH_RULE_ID_toll_v1_r1}]}]}

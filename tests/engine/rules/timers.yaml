@@ -291,3 +291,66 @@
     - clock: 1s
     - count: {p ACTIVATED: 1}
     - records: {TIMER CREATED: {dueDate: $time:2031-01-14T05:00:00Z}}
+
+- rule: A start cycle whose date is long past triggers at its deployment, and keeps all its repetitions.
+  model: |
+    tick: start cycle=R3/2029-05-01T00:00:00Z/PT1H
+  steps:
+    - until: p COMPLETED
+    - count: {p COMPLETED: 1}
+    - clock: 61m
+    - clock: 61m
+    - clock: 61m
+    - records:
+        TIMER TRIGGERED: [{dueDate: '$time:2031-01-06T00:00:00Z'}, {dueDate: '$time:2031-01-06T01:00:00Z'},
+          {dueDate: '$time:2031-01-06T02:00:00Z'}]
+    - count: {TIMER CREATED: 3}
+
+- rule: An endless start cycle with a past date triggers at its deployment, also between two of its times.
+  model: |
+    tick: start cycle=R/2029-05-01T00:20:00Z/PT1H
+  steps:
+    - clock: 1ms
+    - records: {TIMER TRIGGERED: [{dueDate: '$time:2031-01-06T00:00:00Z'}]}
+
+- rule: Each process of one resource has its own start timer.
+  model: |
+    p: process
+      hourly: start cycle=R/PT1H
+    audit: process
+      daily: start cycle=R/P1D
+  steps:
+    - records:
+        TIMER CREATED hourly: [{processDefinitionKey: $definition:p}]
+        TIMER CREATED daily: [{processDefinitionKey: $definition:audit}]
+
+- rule: A timer can be due in centuries.
+  model: &age5 |
+    start -> age
+    age: catch duration==span
+  steps:
+    - {create: p, variables: {span: PT12000000000S}}
+    - records: {TIMER CREATED: {dueDate: 13925424000000}}
+
+- rule: A duration beyond the range of time causes an incident until it is corrected.
+  model: *age5
+  steps:
+    - {create: p, variables: {span: P400000000Y}}
+    - {create: p, variables: {span: P2000000000Y}}
+    - incidents: [age EXTRACT_VALUE_ERROR, age EXTRACT_VALUE_ERROR]
+    - {set: age, variables: {span: PT1H}}
+    - resolve: age
+    - count: {TIMER CREATED: 1}
+
+- rule: A cycle or date beyond the range of time causes an incident at the activity of its boundary event.
+  model: |
+    start -> store
+    start -> guard
+    turn: boundary on=store cycle==rhythm nonInterrupting
+    over: boundary on=guard date==day
+    turn -> end
+    over -> end
+  steps:
+    - {create: p, variables: {rhythm: R/P400000000Y, day: '+400000000-03-01T00:00:00Z'}}
+    - incidents: [store EXTRACT_VALUE_ERROR, guard EXTRACT_VALUE_ERROR]
+    - records: {INCIDENT CREATED store: {variableScopeKey: $element:store}}

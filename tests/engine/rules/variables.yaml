@@ -110,3 +110,34 @@
   steps:
     - create: p
     - variables: {p: {a: true, b: null}}
+
+- rule: The inputs of each kind of sub-process take the changes from within, and leave only by outputs.
+  model: |
+    start -> knead -> shape -> bake -> cool
+    knead: subProcess in:a==0 in:b==0 out:b==b
+      start2: start out:a==1 out:b==1
+    shape: subProcess each==[1] in:c==0 in:d==0 out:d==d out:loaf.form==c
+      start3: start out:c==2 out:d==2
+    bake: adHocSubProcess adHoc.activeElementsCollection='=["heat"]' in:e==0 in:f==0 out:f==f
+      heat: throw out:e==3 out:f==3
+    sell: eventSubProcess in:g==0 in:h==0 out:h==h
+      opened: start signal=opened
+      opened -> wrap
+      wrap: throw out:g==4 out:h==4
+  steps:
+    - {create: p, variables: {loaf: {grams: 500}}}
+    - signal: opened
+    - variables: {p: {b: 1, d: 2, f: 3, h: 4, loaf: {grams: 500, form: 2}}}
+
+- rule: An output of a multi-instance ad-hoc sub-process passes on a local variable of the same name.
+  model: |
+    start -> bake
+    bake: adHocSubProcess each==[1] adHoc.activeElementsCollection='=["heat"]' in:degrees==0 out:degrees==degrees
+      heat: throw out:degrees==220
+  steps: [{create: p}, {variables: {p: {degrees: 220}}}]
+
+- rule: A script's result that is nested too deeply is an incident.
+  model: |
+    start -> fold
+    fold: scriptTask script.resultVariable=dough script.expression='=(for n in 1..1100 return [partial[-1]])[-1]'
+  steps: [{create: p}, {count: {INCIDENT CREATED fold: 1, VARIABLE CREATED: 0}}]

@@ -23,9 +23,9 @@ const DIFFERENCES: &[((u32, u32), &str)] = &[
         "If one resource of a deployment has changed, all its resources get a new version.",
     ),
     (
-        (5, u32::MAX),
-        "A scope subscribes to its events before its start event completes, so their expressions \
-         do not see that event's variables.",
+        (8, u32::MAX),
+        "If several conditions of an exclusive gateway are true, Skep takes the first flow in the \
+         XML, and Zeebe the last. Make such conditions exclude each other before the cut-over.",
     ),
     (
         (8, u32::MAX),

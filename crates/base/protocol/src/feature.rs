@@ -105,6 +105,10 @@ features! {
     StartTimerProgress = V5,
     /// The MCP tool through which a command was given.
     ActorTools = V5,
+    /// Records and fields of Zeebe that earlier releases did not write.
+    FullerRecords = V5,
+    /// Models that Zeebe accepts and level 4 rejects.
+    RelaxedValidation = V5,
 }
 
 impl FeatureLevel {

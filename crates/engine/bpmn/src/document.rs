@@ -427,6 +427,11 @@ pub(crate) fn children<'a>(node: Node<'a>, name: &str) -> impl Iterator<Item = N
     node.children().filter(move |child| is_bpmn(*child, name))
 }
 
+/// The child with this name, unless its text is blank.
+pub(crate) fn filled_child<'a>(node: Node<'a>, name: &'static str) -> Option<Node<'a>> {
+    child(node, name).filter(|it| !content(*it).trim().is_empty())
+}
+
 pub(crate) fn child<'a>(node: Node<'a>, name: &str) -> Option<Node<'a>> {
     children(node, name).next()
 }

@@ -30,7 +30,10 @@ mod supported;
 pub mod timer;
 mod validate;
 
-pub use newer::{newer_than_release, newer_than_second_release, newer_than_third_release};
+pub use newer::{
+    newer_than_fourth_release, newer_than_release, newer_than_second_release,
+    newer_than_third_release,
+};
 pub use skep_xml::{Kind, Problem, Reason, Rejection, in_plain_utf8, one_line, quote, text};
 pub use supported::{Feature, Supported, unsupported};
 
@@ -54,6 +57,15 @@ pub fn parse(resource_name: &str, xml: &[u8]) -> Result<Vec<Process>, Rejection>
 /// As for [`parse`].
 pub fn parse_new(resource_name: &str, xml: &[u8]) -> Result<Vec<Process>, Rejection> {
     parse_as(resource_name, xml, Origin::New)
+}
+
+/// Whether a resource is well-formed XML that is not meant as a model.
+#[must_use]
+pub fn is_other_xml(xml: &[u8]) -> bool {
+    skep_xml::text(xml).is_ok_and(|text| {
+        skep_xml::tree(&text)
+            .is_ok_and(|tree| tree.root_element().tag_name().name() != "definitions")
+    })
 }
 
 /// Whether a resource was accepted before.

@@ -4,7 +4,7 @@
 //! a gateway refuses such models until all brokers are upgraded. In doubt this says that a model is
 //! newer: it is asked for some minutes only.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skep_feel::{Expression, Zone};
 
@@ -73,6 +73,33 @@ pub fn newer_than_third_release(resource: &[u8]) -> Option<String> {
         return Some(format!("more than {XML_ELEMENTS_MAX} XML elements"));
     }
     nodes().find_map(extended_syntax).map(str::to_owned)
+}
+
+/// What a model has that brokers below feature level 5 reject.
+#[must_use]
+pub fn newer_than_fourth_release(resource: &[u8]) -> Option<&'static str> {
+    let text = skep_xml::text(resource).ok()?;
+    let tree = skep_xml::tree(&text).ok()?;
+    let scopes: BTreeMap<_, _> = tree
+        .descendants()
+        .filter_map(|it| Some((it.attribute("id")?, it.parent())))
+        .collect();
+    tree.descendants()
+        .find_map(|node| match node.tag_name().name() {
+            "completionCondition" if is_bpmn(node.parent()?, "adHocSubProcess") => content(node)
+                .trim()
+                .is_empty()
+                .then_some("an empty 'completionCondition'"),
+            "formDefinition" => non_empty(node, "formKey")
+                .and(non_empty(node, "formId").or(non_empty(node, "externalReference")))
+                .map(|_| "a 'formKey' beside another form"),
+            "compensateEventDefinition" => {
+                let id = non_empty(node, "activityRef")?.rsplit(':').next()?;
+                (*scopes.get(id.trim())? != node.parent()?.parent())
+                    .then_some("an 'activityRef' to the enclosing scope")
+            }
+            _ => None,
+        })
 }
 
 fn extended_syntax(node: Node<'_>) -> Option<&'static str> {

@@ -14,7 +14,9 @@ mod receivers;
 mod rules;
 
 use skep_protocol::access::{Forbidden, IdSet, Permission, ResourceType, Rights, Task};
-use skep_protocol::{Command, Key, Rejection, RejectionType, Tenant};
+use skep_protocol::{
+    ActorKind, Command, Key, RecordValue, Rejection, RejectionType, Tenant, UserTaskIntent,
+};
 
 use crate::processing::{Processing, Result};
 use objects::{Found, Kind};
@@ -119,6 +121,7 @@ fn decide(p: &Processing, command: &Command, admission: &Admission, need: Need) 
     let object = || found.expect("a rule that needs an object has one in its scope");
     let checked = match need {
         Need::On(resource_type, permission, id) => rights.require(resource_type, permission, id),
+        Need::OnObject(_) if returns_own_task(rights, command, object()) => Ok(()),
         Need::OnObject(permission) => require_on(rights, permission, object()),
         Need::ScopedEvaluation => rights
             .require(
@@ -167,6 +170,29 @@ pub(crate) fn migration_target(p: &Processing, definition: Key) -> Result<Option
     let target = crate::tables::processes::get(p.txn, definition)?;
     let target = target.filter(|it| Tenant::from_stored(&it.tenant) == p.tenant);
     Ok(target.map(|it| it.bpmn_process_id))
+}
+
+/// The assignee of a task may give it back with the permission to claim it, but not as a candidate.
+fn returns_own_task(rights: &Rights, command: &Command, object: &Found) -> bool {
+    let (Kind::UserTask(key, stored), RecordValue::UserTask(asked)) =
+        (&object.kind, &command.value)
+    else {
+        return false;
+    };
+    let task = Task {
+        key: key.0,
+        process_id: &object.id,
+        assignee: &stored.assignee,
+        candidate_users: &[],
+        candidate_groups: &[],
+    };
+    command.intent == UserTaskIntent::Assign.into()
+        && asked.assignee.is_empty()
+        && command
+            .actor
+            .as_ref()
+            .is_some_and(|it| it.kind == ActorKind::User && it.id == stored.assignee)
+        && rights.require_task(Permission::Claim, &task).is_ok()
 }
 
 fn require_on(

@@ -7,13 +7,15 @@
 use std::collections::BTreeMap;
 
 use skep_protocol::values::BpmnElementType;
-use skep_protocol::{Hierarchy, HierarchyDetails, Key, PathEntry, Record, RecordType, RecordValue};
+use skep_protocol::{
+    Hierarchy, HierarchyDetails, Key, PathEntry, Record, RecordType, RecordValue, RejectionType,
+};
 use skep_state::StateError;
 
 use crate::instances::{self, ElementInstance};
 use crate::limits;
 use crate::processing::{Processing, Result};
-use crate::tables::element_instances;
+use crate::tables::{element_instances, incidents, jobs, user_tasks};
 use crate::traces;
 
 /// What an evaluation keeps for the hierarchies of its records.
@@ -88,6 +90,7 @@ fn find(p: &mut Processing, record: &Record) -> Result<Hierarchy> {
         }
         V::ProcessInstanceCreation(_) => return Ok(found),
         V::ProcessInstanceBatch(_) => {}
+        _ if record.record_type == RecordType::CommandRejection => return of_rejection(p, record),
         // The keys in a client's command are not checked yet.
         _ if record.record_type != RecordType::Event => return Ok(found),
         _ => {}
@@ -120,6 +123,39 @@ fn find(p: &mut Processing, record: &Record) -> Result<Hierarchy> {
         V::Incident(_) => path(p, instance, element)?,
         value => process(p, value, known)?,
     };
+    Ok(found)
+}
+
+/// The hierarchy of the object that a rejected command names by its key.
+fn of_rejection(p: &mut Processing, record: &Record) -> Result<Hierarchy> {
+    use RecordValue as V;
+    let (mut found, key) = (Hierarchy::default(), record.key);
+    // The object may belong to a tenant that is hidden from the client, or be what has failed.
+    if record.rejection.as_ref().is_some_and(|it| {
+        matches!(
+            it.rejection_type,
+            RejectionType::NotFound | RejectionType::ProcessingError
+        )
+    }) {
+        return Ok(found);
+    }
+    let element = match &record.value {
+        V::Incident(_) => incidents::get(p.txn, key)?.map(|it| it.element_instance_key),
+        V::Job(_) => jobs::get(p.txn, key)?.map(|it| it.job.element_instance_key),
+        V::UserTask(_) => user_tasks::get(p.txn, key)?.map(|it| it.element_instance_key),
+        V::VariableDocument(it) => Some(it.scope_key),
+        V::ProcessInstance(_)
+        | V::ProcessInstanceMigration(_)
+        | V::ProcessInstanceModification(_) => Some(key.0),
+        _ => None,
+    };
+    let element = element.map_or(Key::NONE, Key);
+    if let Some(owner) = owner(p, element)? {
+        found.root_key = root(p, owner.process_instance)?.0;
+        if matches!(record.value, V::Incident(_)) {
+            found.details = path(p, owner.process_instance, element)?;
+        }
+    }
     Ok(found)
 }
 

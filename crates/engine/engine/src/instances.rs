@@ -373,6 +373,13 @@ fn value_of(
         true => BpmnElementType::MultiInstanceBody,
         false => element_type(element),
     };
+    let event_type = match element.kind {
+        _ if element.is_for_compensation && is_body == element.multi_instance.is_some() => {
+            BpmnEventType::Compensation
+        }
+        ElementKind::ReceiveTask(_) if !is_body => BpmnEventType::Message,
+        _ => event_type(element),
+    };
     values::ProcessInstance {
         bpmn_process_id: (&instance.process.id).into(),
         version: instance.process.version,
@@ -381,7 +388,7 @@ fn value_of(
         element_id: (&element.id).into(),
         flow_scope_key: instance.flow_scope_key.0,
         element_type: element_type.into(),
-        event_type: event_type(element).into(),
+        event_type: event_type.into(),
         parent_process_instance_key: instance.parent_process_instance_key.0,
         parent_element_instance_key: instance.parent_element_instance_key.0,
         tags: instance.tags(),

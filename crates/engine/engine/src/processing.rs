@@ -8,8 +8,9 @@ use std::sync::Arc;
 
 use skep_protocol::access::{IdSet, Permission, ResourceType, Rights};
 use skep_protocol::{
-    Actor, Command, Hierarchy, Intent, Key, OperationReference, PartitionId, Position, Record,
-    RecordType, RecordValue, Rejection, RequestId, Response, ResponseResult, Tenant, values,
+    Actor, Command, Feature, Hierarchy, Intent, Key, OperationReference, PartitionId, Position,
+    Record, RecordType, RecordValue, Rejection, RequestId, Response, ResponseResult, Tenant,
+    values,
 };
 use skep_state::{EVALUATION_BYTES_MAX, LimitExceeded, Txn};
 
@@ -168,6 +169,11 @@ impl<'a> Processing<'a> {
         self.outcome.records.reserve(USUAL_RECORDS);
         self.follow_ups = buffers.follow_ups;
         self.instances = buffers.instances;
+    }
+
+    /// Whether all brokers support a feature.
+    pub fn supports(&self, feature: Feature) -> bool {
+        self.context.feature_level.supports(feature)
     }
 
     /// The time of the evaluation, in epoch milliseconds.

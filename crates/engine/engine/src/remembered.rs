@@ -45,7 +45,7 @@ pub(crate) struct Remembered {
     /// The listeners of all user tasks, in the order in which they run, once they were needed.
     pub global_listeners: Option<Arc<[values::GlobalListener]>>,
     /// The ids of groups by name, with the version of the directory that has them.
-    pub group_ids: (values::IdentityHead, BTreeMap<String, String>),
+    pub group_ids: (values::IdentityHead, BTreeMap<String, Vec<String>>),
     /// Parsed values of large variables.
     pub parsed_variables: ParsedVariables,
     /// By scope, and by the id of the activity if a throw event names one.

@@ -62,6 +62,7 @@ export function filterOf({ show, user, process, group, text }: Criteria): Record
     { businessId: contains },
     { assignee: contains },
     { processInstanceVariables: anyVariable },
+    { subProcessVariables: anyVariable },
     { localVariables: anyVariable },
     ...(isKey(text) ? [{ processInstanceKey: text }, { userTaskKey: text }] : []),
   ];

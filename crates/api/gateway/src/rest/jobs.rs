@@ -1,7 +1,7 @@
 //! Requests about single jobs.
 
-use skep_protocol::JobIntent;
 use skep_protocol::values::{Job, job_attributes};
+use skep_protocol::{Feature, JobIntent};
 
 use super::asked::Asked;
 use super::problem::Problem;
@@ -166,7 +166,16 @@ pub async fn throw_error(asked: Asked, sent: JobError) -> Result<(), Problem> {
 pub async fn update(asked: Asked, sent: JobUpdate) -> Result<(), Problem> {
     let terms = asked.referred(sent.operation_reference)?;
     let mut job = changed(sent.changeset.unwrap_or_default())?;
+    // The first release has only the commands for single attributes.
     let intent = match &job.changed_attributes[..] {
+        _ if asked
+            .gateway
+            .brokers
+            .feature_level()
+            .supports(Feature::FullerRecords) =>
+        {
+            JobIntent::Update
+        }
         [one] if one == job_attributes::RETRIES => JobIntent::UpdateRetries,
         [one] if one == job_attributes::TIMEOUT => JobIntent::UpdateTimeout,
         _ => JobIntent::Update,

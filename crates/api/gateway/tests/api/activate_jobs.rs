@@ -287,11 +287,13 @@ async fn a_refused_request_ends_with_the_brokers_reason() {
     .await;
     let stream = served
         .client
-        .activate_jobs(request(0, LONG))
+        .activate_jobs(request(1, LONG))
         .await
         .unwrap()
         .into_inner();
     let status = all(stream).await.unwrap_err();
+    let none = served.client.activate_jobs(request(0, LONG)).await.unwrap();
+    assert!(all(none.into_inner()).await.unwrap().is_empty());
     assert_eq!(status.code(), Code::InvalidArgument);
     assert_eq!(
         status.message(),

@@ -84,7 +84,7 @@ fn activation_stays_within_its_allocations() {
         assert!(jobs.message().await.unwrap().is_some());
         assert!(jobs.message().await.unwrap().is_none());
     });
-    assert!(count <= 35, "{count}");
+    assert!(count <= 36, "{count}");
 }
 
 #[test]

@@ -156,10 +156,18 @@ async fn commands_about_jobs_are_those_of_grpc() {
         "errorCode": "e", "errorMessage": null, "variables": {"a": [1]},
     }, throw_error(ThrowErrorRequest {
         job_key, error_code: "e".to_owned(), error_message: String::new(), variables: variables(), ..Default::default() }));
-    same!(both, "PATCH" format!("/v2/jobs/{job_key}"), {"changeset": {"retries": 3}},
-        update_job_retries(UpdateJobRetriesRequest { job_key, retries: 3, operation_reference: None, ..Default::default() }));
-    same!(both, "PATCH" format!("/v2/jobs/{job_key}"), {"changeset": {"timeout": 3000}, "operationReference": 1},
-        update_job_timeout(UpdateJobTimeoutRequest { job_key, timeout: 3000, operation_reference: Some(1), ..Default::default() }));
+    let body = json!({"changeset": {"retries": 3, "timeout": 3000}, "operationReference": 1});
+    both.0
+        .call("PATCH", &format!("/v2/jobs/{job_key}"), &body.to_string())
+        .await;
+    let (_, update) = both.0.brokers.seen().pop().unwrap();
+    assert_eq!(
+        (update.intent.name(), update.operation_reference.0),
+        ("UPDATE", 1)
+    );
+    assert!(
+        matches!(update.value, skep_protocol::RecordValue::Job(job) if (job.retries, job.timeout) == (3, 3000))
+    );
 }
 
 #[tokio::test]

@@ -24,11 +24,6 @@ pub(super) const PROPERTIES: &[Property] = &[
         "Whether the record JOB COMPLETED has the variables of the worker, as up to Zeebe 8.9. The record of the command always has them.",
     ),
     key(
-        "zeebe.broker.experimental.engine.caches.candidateGroupNameResolution",
-        "true",
-        "Whether a candidate group of a new user task that is the name of exactly one group, and no group's id, is stored as that group's id. The same on all brokers.",
-    ),
-    key(
         "camunda.processInstanceCreation.businessIdUniquenessEnabled",
         "false",
         "Whether a process instance is refused whose business id another active instance of the process has. The same on all brokers.",

@@ -38,6 +38,12 @@ pub struct ResourceDeletion {
     /// Only in events that delete history: whether the resource holds decisions.
     #[prost(bool, optional, tag = "6")]
     pub is_decision: Option<bool>,
+    /// In events: the type of the resource.
+    #[prost(string, optional, tag = "7")]
+    pub resource_type: Option<String>,
+    /// In events: its id.
+    #[prost(string, optional, tag = "8")]
+    pub resource_id: Option<String>,
 }
 
 /// The modification of a process instance.

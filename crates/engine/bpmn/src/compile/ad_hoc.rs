@@ -11,7 +11,8 @@ use skep_xml::Problems;
 
 use super::{Compiler, element_index, expressions};
 use crate::document::{
-    Draft, FlowNode, Index, Node, child, content, extension, flag, non_empty, zeebe_children,
+    Draft, FlowNode, Index, Node, child, content, extension, filled_child, flag, non_empty,
+    zeebe_children,
 };
 use crate::model::{
     AdHocSubProcess, CollectedOutput, Element, ElementIndex, ElementKind, Flow, INNER_INSTANCE,
@@ -32,7 +33,7 @@ impl<'a> Compiler<'_, 'a> {
             .map(|settings| self.expression(settings, "activeElementsCollection"));
         let output = with("outputElement").map(|settings| self.collected_output(settings));
         let job = extension(node.node, "taskDefinition").map(|_| self.job(node));
-        let completion_condition = child(node.node, "completionCondition")
+        let completion_condition = filled_child(node.node, "completionCondition")
             .map(|condition| self.expression_of_content(condition, "completionCondition"));
         Some(AdHocSubProcess {
             scope: self.scope(index),

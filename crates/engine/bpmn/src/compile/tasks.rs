@@ -22,7 +22,8 @@ impl<'a> Compiler<'_, 'a> {
             headers: headers(node.node),
             priority: priority?,
             linked_resources: linked_resources?,
-            is_agent: extension(node.node, "agentDefinition").is_some(),
+            agent_type: extension(node.node, "agentDefinition")
+                .map(|it| it.attribute("agentType").unwrap_or_default().into()),
         })
     }
 
@@ -69,6 +70,7 @@ impl<'a> Compiler<'_, 'a> {
             return self.job(node).map(ScriptTask::Job);
         };
         Some(ScriptTask::Script(Script {
+            headers: headers(node.node),
             expression: self.expression(script, "expression")?,
             result_variable: non_empty(script, "resultVariable")?.into(),
         }))
@@ -79,6 +81,11 @@ impl<'a> Compiler<'_, 'a> {
             return self.job(node).map(BusinessRuleTask::Job);
         };
         Some(BusinessRuleTask::Decision(Decision {
+            headers: headers(node.node),
+            // Earlier releases accepted any text, so one that is no expression stays a tag.
+            tag_expression: non_empty(decision, "versionTag")
+                .and_then(|tag| skep_feel::Expression::parse(tag.strip_prefix('=')?).ok())
+                .map(|it| Text::Expression(it.into())),
             decision_id: self.text(decision, "decisionId")?,
             result_variable: non_empty(decision, "resultVariable")?.into(),
             binding: binding(decision)?,
@@ -91,7 +98,12 @@ impl<'a> Compiler<'_, 'a> {
         Some(CallActivity {
             process_id: self.text(called, "processId")?,
             binding: binding(called)?,
-            business_id: business_id?,
+            // An empty one is not inherited either.
+            business_id: business_id?.or_else(|| {
+                called
+                    .attribute("businessId")
+                    .map(|_| Text::Static("".into()))
+            }),
             propagate_all_child_variables: flag(called, "propagateAllChildVariables", true),
             propagate_all_parent_variables: flag(called, "propagateAllParentVariables", true),
         })
@@ -160,7 +172,8 @@ impl<'a> Compiler<'_, 'a> {
         let Some(form) = extension(node.node, "formDefinition") else {
             return Some(None);
         };
-        let reference = if non_empty(form, "formKey").is_some() {
+        let is_native = extension(node.node, "userTask").is_some();
+        let reference = if non_empty(form, "formKey").is_some() && !is_native {
             FormReference::Key(self.text(form, "formKey")?)
         } else if non_empty(form, "formId").is_some() {
             FormReference::Id(self.text(form, "formId")?)

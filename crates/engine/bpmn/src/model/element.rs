@@ -198,6 +198,8 @@ impl Element {
     pub fn headers(&self) -> &[Header] {
         match &self.kind {
             ElementKind::UserTask(task) => &task.headers,
+            ElementKind::ScriptTask(ScriptTask::Script(script)) => &script.headers,
+            ElementKind::BusinessRuleTask(BusinessRuleTask::Decision(called)) => &called.headers,
             _ => self.job().map_or(&[][..], |job| &job.headers),
         }
     }

@@ -19,8 +19,8 @@ pub struct Job {
     pub priority: Option<Number>,
     /// Deployed files that the worker needs.
     pub linked_resources: Vec<LinkedResource>,
-    /// Whether the element is marked as an AI agent.
-    pub is_agent: bool,
+    /// For an AI agent, its type.
+    pub agent_type: Option<Arc<str>>,
 }
 
 /// A deployed file that a worker needs for a job.
@@ -56,6 +56,8 @@ pub enum ScriptTask {
 /// A FEEL script.
 #[derive(Debug)]
 pub struct Script {
+    /// Custom headers, for its listeners.
+    pub headers: Vec<Header>,
     /// The expression to evaluate.
     pub expression: Expression,
     /// The variable for the result.
@@ -74,6 +76,10 @@ pub enum BusinessRuleTask {
 /// A called decision.
 #[derive(Debug)]
 pub struct Decision {
+    /// The version tag of its binding, if that is an expression.
+    pub tag_expression: Option<Text>,
+    /// Custom headers, for its listeners.
+    pub headers: Vec<Header>,
     /// The id of the decision.
     pub decision_id: Text,
     /// The variable for the result.

@@ -1,7 +1,7 @@
 //! Ad-hoc sub-processes: what they contain, and who decides what is activated in them.
 
 use super::{Context, not_an_expression, require, require_expression, require_path};
-use crate::document::{FlowNode, child, content, extension, flag, non_empty};
+use crate::document::{FlowNode, content, extension, filled_child, flag, non_empty};
 use crate::model::{ElementType, INNER_INSTANCE};
 use skep_xml::Problems;
 
@@ -52,7 +52,7 @@ fn check_children(context: &Context<'_>, scope: &FlowNode<'_>, problems: &mut Pr
 }
 
 fn check_settings(scope: &FlowNode<'_>, problems: &mut Problems) {
-    if let Some(condition) = child(scope.node, "completionCondition") {
+    if let Some(condition) = filled_child(scope.node, "completionCondition") {
         let text = content(condition);
         if !super::is_expression(&text) {
             problems.add(condition, not_an_expression("completionCondition", &text));
@@ -82,7 +82,7 @@ fn check_decision(scope: &FlowNode<'_>, problems: &mut Problems) {
     let settings = extension(scope.node, "adHoc");
     let has_elements =
         settings.is_some_and(|it| non_empty(it, "activeElementsCollection").is_some());
-    let has_condition = child(scope.node, "completionCondition").is_some();
+    let has_condition = filled_child(scope.node, "completionCondition").is_some();
     let keeps_remaining = !flag(scope.node, "cancelRemainingInstances", true);
     for (is_given, name) in [
         (has_elements, "activeElementsCollection"),

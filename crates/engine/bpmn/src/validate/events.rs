@@ -249,8 +249,14 @@ fn check_compensation_throw(
         return;
     };
     let found = context.draft.resolve(reference);
+    // An event sub-process also compensates the scope around it.
+    let nodes = &context.draft.nodes;
+    let own = event.scope.map(|scope| &nodes[scope]);
+    let around = own
+        .filter(|it| it.kind == Some(ElementType::EventSubProcess))
+        .map_or(event.scope, |it| it.scope);
     let same_scope =
-        found.is_some_and(|activity| context.draft.nodes[activity].scope == event.scope);
+        found.is_some_and(|activity| [event.scope, around].contains(&nodes[activity].scope));
     if !same_scope {
         let reference = skep_xml::quote(reference);
         problems.add(definition, format!("'activityRef' refers to '{reference}', which is no activity in the scope of the event"));

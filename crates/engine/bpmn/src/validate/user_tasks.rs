@@ -55,10 +55,14 @@ fn check_task(task: &FlowNode<'_>, problems: &mut Problems) {
 
 fn check_form(form: Node<'_>, native: bool, problems: &mut Problems) {
     let names = ["formKey", "formId", "externalReference"];
-    let given: Vec<&str> = names
+    let mut given: Vec<&str> = names
         .into_iter()
         .filter(|name| non_empty(form, name).is_some())
         .collect();
+    // Modelers leave the embedded form behind when a task changes its implementation.
+    if native && given.len() > 1 {
+        given.retain(|name| *name != "formKey");
+    }
     let [only] = given[..] else {
         problems.add(
             form,

@@ -63,6 +63,15 @@ pub(crate) fn is_part(instance: &ElementInstance) -> bool {
     }
 }
 
+/// Whether an inner instance has done its work before the completion condition could cancel it, so
+/// that it still contributes its output.
+pub(crate) fn is_done_in_time(scope: &ElementInstance, inner: &ElementInstance) -> bool {
+    is_inner(inner)
+        && inner.is_idle()
+        && scope.state == ElementState::Activated
+        && scope.interrupted_by.is_none()
+}
+
 /// Whether a scope completes when nothing in it is active.
 pub(crate) fn completes_when_idle(scope: &ElementInstance) -> bool {
     let Some(model) = model(scope) else {
@@ -100,6 +109,18 @@ pub(crate) fn create_variables(p: &mut Processing, instance: &ElementInstance) -
         return Ok(());
     };
     variables::merge_local(p, instance.key, Document { entries })
+}
+
+/// Lets a migrated ad-hoc sub-process describe the elements of its new definition.
+pub(crate) fn describe_again(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
+    let entries = model(instance).map(|model| (ELEMENTS.to_owned(), model.description.to_string()));
+    variables::merge_local(
+        p,
+        instance.key,
+        Document {
+            entries: Vec::from_iter(entries),
+        },
+    )
 }
 
 /// The model of the ad-hoc sub-process around an inner instance.

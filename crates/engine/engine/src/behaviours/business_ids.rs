@@ -15,7 +15,7 @@ use crate::instances::ElementInstance;
 use crate::limits::BUSINESS_ID_CHARS_MAX;
 use crate::processing::{Processing, Result};
 use crate::tables::business_ids;
-use crate::tables::element_instances::Given;
+use crate::tables::element_instances::{ElementState, Given};
 
 /// The business id by which an instance is looked for; `None` for one that does not count.
 fn counted(instance: &ElementInstance) -> Option<&str> {
@@ -120,6 +120,8 @@ pub(crate) fn refusal(
         "but another process instance has called it, and its business id comes from there"
     } else if !present.is_empty() && present != business_id {
         "but it already has another business id"
+    } else if present.is_empty() && instance.state > ElementState::Activated {
+        "but it is already ending"
     } else if p.config.has_unique_business_ids {
         "but business ids are unique, so that they can only be given at the creation"
     } else {

@@ -124,6 +124,16 @@ fn evaluated_decision(
     if let (DecisionLogic::Table(parts), Some(trace)) = (logic, &evaluated.table) {
         record.evaluated_inputs = evaluated_inputs(parts, trace);
         record.matched_rules = matched_rules(parts, trace);
+        for rule in record
+            .matched_rules
+            .iter_mut()
+            .filter(|it| it.rule_id.is_empty())
+        {
+            rule.rule_id = format!(
+                "ZB_SYNTH_RULE_ID_{id}_v{}_r{}",
+                record.decision_version, rule.rule_index
+            );
+        }
     }
     record
 }

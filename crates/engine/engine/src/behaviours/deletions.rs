@@ -12,11 +12,12 @@
 
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{
-    Command, DecisionIntent, DecisionRequirementsIntent, FormIntent, Key, ProcessIntent,
+    Command, DecisionIntent, DecisionRequirementsIntent, FormIntent, Key, ProcessIntent, Rejection,
     ResourceIntent, values,
 };
 
 use crate::behaviours::{channel, deployments, timer_starts};
+use crate::definitions::Definition;
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 use crate::tables::{
@@ -37,6 +38,18 @@ pub(crate) enum Deletable {
     Plain(values::Resource),
 }
 
+impl Deletable {
+    /// Its type in the record stream, and its id.
+    pub fn type_and_id(&self) -> (&'static str, &str) {
+        match self {
+            Deletable::Process(it) => ("PROCESS_DEFINITION", &it.bpmn_process_id),
+            Deletable::Decisions(it) => ("DECISION_REQUIREMENTS", &it.decision_requirements_id),
+            Deletable::Form(it) => ("FORM", &it.form_id),
+            Deletable::Plain(it) => ("UNKNOWN", &it.resource_id),
+        }
+    }
+}
+
 /// The resource with this key, if it can be deleted.
 pub(crate) fn find(p: &Processing, key: Key) -> Result<Option<Deletable>> {
     if let Some(process) = processes::get(p.txn, key)? {
@@ -55,6 +68,14 @@ pub(crate) fn find(p: &Processing, key: Key) -> Result<Option<Deletable>> {
 /// Whether this is a process that will be gone when its last instance has ended.
 pub(crate) fn is_draining(p: &Processing, key: Key) -> Result<bool> {
     Ok(processes::get(p.txn, key)?.is_some_and(|process| process.is_deleting))
+}
+
+/// The rejection of a further instance for such a process.
+pub(crate) fn draining(process: &Definition) -> Rejection {
+    Rejection::invalid_state(format!(
+        "Expected process definition with key '{}' to accept instances, but it is being deleted. Use another version of '{}'",
+        process.key, process.id
+    ))
 }
 
 /// Whether the resource has instances on this partition.

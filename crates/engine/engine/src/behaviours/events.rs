@@ -85,7 +85,11 @@ fn is_in_open_scope(p: &mut Processing, instance: &ElementInstance) -> Result<bo
 /// sub-processes, then boundary events.
 pub(crate) fn open(p: &mut Processing, instance: &ElementInstance) -> Result<Vec<ElementIndex>> {
     let mut found = Vec::new();
-    if instance.state == ElementState::Terminating || !is_in_open_scope(p, instance)? {
+    if matches!(
+        instance.state,
+        ElementState::Completing | ElementState::Terminating
+    ) || !is_in_open_scope(p, instance)?
+    {
         return Ok(found);
     }
     if instance.state == ElementState::Activated
@@ -225,6 +229,15 @@ pub(crate) fn take(
     scope: &ElementInstance,
     event: ElementIndex,
 ) -> Result<Option<Document>> {
+    Ok(dequeue(p, scope, event)?.map(|trigger| triggered(p, trigger)))
+}
+
+/// Removes the oldest trigger of an event from its scope, for [`triggered`].
+pub(crate) fn dequeue(
+    p: &mut Processing,
+    scope: &ElementInstance,
+    event: ElementIndex,
+) -> Result<Option<(Key, values::ProcessEvent)>> {
     let scope = p.existing_instance(scope.key)?;
     if !scope.has_triggers {
         return Ok(None);
@@ -243,10 +256,15 @@ pub(crate) fn take(
         p.instances
             .change(scope.key, |scope| scope.has_triggers = false);
     }
+    Ok(Some((key, value)))
+}
+
+/// Writes PROCESS_EVENT TRIGGERED, and returns the trigger's variables.
+pub(crate) fn triggered(p: &mut Processing, (key, value): (Key, values::ProcessEvent)) -> Document {
     let document =
         Document::parse(&value.variables).expect("documents are checked before they are queued");
     p.event(key, ProcessEventIntent::Triggered, value);
-    Ok(Some(document))
+    document
 }
 
 /// Activates a boundary event, with the trigger's variables as its local ones.

@@ -274,6 +274,15 @@ fn fitting(what: &'static str, name: &str) -> Step<()> {
 
 /// Evaluates a whole number, such as the number of retries.
 pub(crate) fn number(p: &mut Processing, scope: Key, number: &Number) -> Step<i32> {
+    whole_number(p, scope, number, true)
+}
+
+/// The same where a fraction is an error.
+pub(crate) fn integer(p: &mut Processing, scope: Key, number: &Number) -> Step<i32> {
+    whole_number(p, scope, number, false)
+}
+
+fn whole_number(p: &mut Processing, scope: Key, number: &Number, truncates: bool) -> Step<i32> {
     let source;
     let (number, shown): (_, &dyn Display) = match number {
         Number::Static(number) => (Some(*number), number),
@@ -288,6 +297,9 @@ pub(crate) fn number(p: &mut Processing, scope: Key, number: &Number) -> Step<i3
                 .value
                 .as_number()
                 .ok_or_else(|| wrong_type(expression, "'NUMBER'", &evaluation))?;
+            if !truncates && number.floor() != number.ceiling() {
+                return Err(wrong_type(expression, "an integer", &evaluation));
+            }
             // Cut off fractions, as Zeebe does.
             let whole = if number.is_negative() {
                 number.ceiling()

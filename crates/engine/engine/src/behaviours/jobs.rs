@@ -5,9 +5,8 @@ use skep_protocol::values::{JobKind, JobListenerEventType};
 use skep_protocol::{JobIntent, Key, Name, Tenant, values};
 
 use crate::JobGroup;
-use crate::behaviours::incidents::{self, Step};
-use crate::behaviours::secrets;
-use crate::behaviours::{agents, expressions, linked_resources};
+use crate::behaviours::incidents::{self, Failure, Step};
+use crate::behaviours::{agents, expressions, linked_resources, secrets};
 use crate::instances::ElementInstance;
 use crate::json::{ObjectBuilder, string};
 use crate::processing::{Processing, Result};
@@ -26,15 +25,18 @@ pub(crate) fn prepare(
         let links = linked_resources::header(p, instance, &model.linked_resources)?;
         reserved.push((linked_resources::HEADER, links));
     }
-    if model.is_agent {
-        let key = values::agent_definition_key(instance.process.key.0, &instance.element().id);
-        reserved.push(("io.camunda.zeebe:agentDefinitionKey", key.to_string()));
-    }
+    reserved.extend(agent_header(instance));
     if !reserved.is_empty() {
         job.custom_headers = headers_with(&model.headers, &reserved);
     }
     job.secret_references = secrets::of_job(p, instance)?;
     Ok(job)
+}
+
+fn agent_header(instance: &ElementInstance) -> Option<(&'static str, String)> {
+    instance.element().job()?.agent_type.as_ref()?;
+    let key = values::agent_definition_key(instance.process.key.0, &instance.element().id);
+    Some(("io.camunda.zeebe:agentDefinitionKey", key.to_string()))
 }
 
 /// The priority of an element's job: its own, or that of its process.
@@ -44,7 +46,7 @@ pub(crate) fn priority(
     own: Option<&Number>,
 ) -> Step<i32> {
     match own.or(instance.process.job_priority.as_ref()) {
-        Some(priority) => expressions::number(p, instance.key, priority),
+        Some(priority) => expressions::integer(p, instance.key, priority),
         None => Ok(0),
     }
 }
@@ -59,6 +61,10 @@ pub(crate) fn prepare_listener(
     let is_own = |header: &&Header| listener.headers.iter().any(|own| own.key == header.key);
     let of_element = instance.element().headers().iter();
     headers.extend(of_element.filter(|header| !is_own(header)).cloned());
+    headers.extend(agent_header(instance).map(|(key, value)| Header {
+        key: key.into(),
+        value: value.into(),
+    }));
     let (job_type, retries) = (&listener.job_type, &listener.retries);
     let job = prepare_from(p, instance, job_type, retries, &headers)?;
     let event = match listener.event {
@@ -81,10 +87,25 @@ fn prepare_from(
     retries: &Number,
     headers: &[Header],
 ) -> Step<values::Job> {
-    let job_type = expressions::name(p, instance.key, "job type", job_type)?;
+    let job_type = self::job_type(p, instance, job_type)?;
     let retries = expressions::number(p, instance.key, retries)?;
     let headers = headers_document(headers);
     Ok(of_element(instance, (&job_type).into(), retries, headers))
+}
+
+/// Evaluates the type of a job.
+pub(crate) fn job_type(
+    p: &mut Processing,
+    instance: &ElementInstance,
+    text: &Text,
+) -> Step<std::sync::Arc<str>> {
+    let job_type = expressions::name(p, instance.key, "job type", text)?;
+    if job_type.trim().is_empty() {
+        return Err(Failure::extract_value(
+            "Expected a job type, but its expression gives an empty text, for which no worker can ask.",
+        ));
+    }
+    Ok(job_type)
 }
 
 /// The job record for an element instance.

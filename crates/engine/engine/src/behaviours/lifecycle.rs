@@ -295,7 +295,8 @@ pub(crate) fn end(
 }
 
 /// Writes ELEMENT_TERMINATING, and ends everything for which the element instance waits.
-pub(crate) fn terminate(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
+/// Returns whether the listeners of its user task run first.
+pub(crate) fn terminating(p: &mut Processing, instance: &ElementInstance) -> Result<bool> {
     transition(
         p,
         instance,
@@ -307,7 +308,12 @@ pub(crate) fn terminate(p: &mut Processing, instance: &ElementInstance) -> Resul
     let has_listeners = task_listeners::cancel(p, instance)?;
     subscriptions::close(p, instance)?;
     incidents::resolve_of(p, instance.key)?;
-    if has_listeners {
+    Ok(has_listeners)
+}
+
+/// Terminates an element instance, after everything in it.
+pub(crate) fn terminate(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
+    if terminating(p, instance)? {
         return task_listeners::cancel_later(p, instance);
     }
     if instance.children > 0 {
@@ -427,9 +433,9 @@ fn terminated_in_living_scope(
     let interrupted_by = instance
         .interrupted_by
         .filter(|_| instance.is_interrupted_from_outside() && scope.admits(instance.element));
-    let mut variables = None;
+    let mut trigger = None;
     if let Some(event) = interrupted_by {
-        variables = events::take(p, instance, event)?;
+        trigger = events::dequeue(p, instance, event)?;
     }
     end(p, instance, ProcessInstanceIntent::ElementTerminated)?;
     if scope.admits(instance.element) {
@@ -439,8 +445,9 @@ fn terminated_in_living_scope(
         p.instances
             .change(scope.key, |body| body.repetition.terminated += 1);
     }
-    match (interrupted_by, variables) {
-        (Some(event), Some(variables)) => {
+    match (interrupted_by, trigger) {
+        (Some(event), Some(trigger)) => {
+            let variables = events::triggered(p, trigger);
             events::activate_boundary_event(p, scope.key, event, variables)
         }
         _ if scope.finishes_early => match scope.children {

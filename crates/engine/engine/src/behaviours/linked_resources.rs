@@ -6,7 +6,7 @@ use skep_protocol::{Key, Tenant, names, values};
 
 use crate::behaviours::bindings::{self, Bound};
 use crate::behaviours::expressions;
-use crate::behaviours::incidents::Step;
+use crate::behaviours::incidents::{Step, Stop};
 use crate::instances::ElementInstance;
 use crate::json::{ObjectBuilder, string};
 use crate::processing::Processing;
@@ -64,7 +64,12 @@ pub(crate) fn header(
     let mut found = Vec::with_capacity(links.len());
     for link in links {
         let id = expressions::name(p, instance.key, "resource id", &link.resource_id)?;
-        let key = bindings::find(p, instance, Bound::Resource, &id, &link.binding)?;
+        let key = match bindings::find(p, instance, Bound::Resource, &id, &link.binding) {
+            Err(Stop::Incident(_)) if &*link.resource_type == "form" => {
+                bindings::find(p, instance, Bound::Form, &id, &link.binding)?
+            }
+            found => found?,
+        };
         let mut object = ObjectBuilder::new();
         object.entry("resourceKey", &string(&key.to_string()));
         object.entry("resourceType", &string(&link.resource_type));

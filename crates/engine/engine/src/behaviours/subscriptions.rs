@@ -108,7 +108,7 @@ pub(crate) fn open(p: &mut Processing, instance: &ElementInstance) -> Step<()> {
 /// Leaves the subscriptions of a scope to its start event, whose variables they may need.
 pub(crate) fn defer(p: &mut Processing, scope: &ElementInstance) -> Step<()> {
     // A leader of an earlier release would never open them.
-    if !p.context.feature_level.supports(Feature::LateSubscriptions) {
+    if !p.supports(Feature::LateSubscriptions) {
         return open(p, scope);
     }
     if !awaited(scope).is_empty() {

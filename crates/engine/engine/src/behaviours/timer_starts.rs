@@ -11,7 +11,9 @@ use std::collections::BTreeMap;
 
 use skep_bpmn::model::{self, Trigger};
 use skep_feel::Environment;
-use skep_protocol::{Feature, Key, TimerIntent, routing::DEPLOYMENT_PARTITION, values};
+use skep_protocol::{
+    Feature, Key, RecordValue, TimerIntent, routing::DEPLOYMENT_PARTITION, values,
+};
 
 use crate::behaviours::banned;
 use crate::behaviours::instances::{self, Start};
@@ -47,11 +49,7 @@ pub(crate) fn schedules<'a>(
 /// The start events whose times do not depend on the deployment.
 fn anchored<'a>(p: &Processing, process: &'a model::Process) -> BTreeMap<&'a str, Times> {
     let (mut found, mut counts) = (BTreeMap::new(), BTreeMap::new());
-    if !p
-        .context
-        .feature_level
-        .supports(Feature::StartTimerProgress)
-    {
+    if !p.supports(Feature::StartTimerProgress) {
         return found;
     }
     let environment = p.config.environment(&p.context);
@@ -144,6 +142,7 @@ pub(crate) fn trigger(p: &mut Processing, key: Key, timer: &values::Timer) -> Re
     let start = definition
         .element_by_id(&timer.target_element_id)
         .expect("a start event is an element of its definition");
+    let triggered = p.outcome.records.len();
     p.event(key, TimerIntent::Triggered, timer.clone());
     if let Some(Trigger::Timer(model)) = start.trigger() {
         let environment = p.config.environment(&p.context);
@@ -151,6 +150,12 @@ pub(crate) fn trigger(p: &mut Processing, key: Key, timer: &values::Timer) -> Re
             report(p, &definition.id, &start.id, &reason)?;
         }
     }
-    instances::create(p, &definition, Start::Event(start.index, ""))?;
+    let instance = instances::create(p, &definition, Start::Event(start.index, ""))?;
+    // The record precedes those of the instance, which only now has its key.
+    let record = &mut p.outcome.records[triggered];
+    record.hierarchy.is_root = true;
+    if let RecordValue::Timer(timer) = &mut record.value {
+        timer.process_instance_key = instance.0;
+    }
     Ok(())
 }

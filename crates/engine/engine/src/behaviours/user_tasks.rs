@@ -11,7 +11,7 @@ use skep_protocol::{Key, values};
 
 use crate::behaviours::bindings::{self, Bound};
 use crate::behaviours::incidents::{Failure, Step};
-use crate::behaviours::{expressions, jobs, task_listeners};
+use crate::behaviours::{expressions, jobs};
 use crate::instances::ElementInstance;
 use crate::json::{ObjectBuilder, string};
 use crate::processing::{Processing, Result};
@@ -64,7 +64,7 @@ pub(crate) fn evaluate(
         assignee: assignee(p, scope, model)?,
         candidate_groups: optional(model.candidate_groups.as_ref(), |list| {
             let names = candidates(p, scope, list)?;
-            Ok(group_ids(p, names)?)
+            group_ids(p, names)
         })?,
         candidate_users: optional(model.candidate_users.as_ref(), |list| {
             candidates(p, scope, list)
@@ -85,7 +85,7 @@ fn assignee(p: &mut Processing, scope: Key, model: &UserTask) -> Step<Option<Arc
     let assignee = optional(model.assignee.as_ref(), |text| {
         expressions::text(p, scope, text)
     })?;
-    Ok(assignee.filter(|assignee| !assignee.is_empty()))
+    Ok(assignee.filter(|assignee| !assignee.trim().is_empty()))
 }
 
 fn optional<T, V>(model: Option<&T>, evaluate: impl FnOnce(&T) -> Step<V>) -> Step<Option<V>> {
@@ -113,7 +113,7 @@ fn candidates(p: &mut Processing, scope: Key, list: &Candidates) -> Step<Vec<Arc
 }
 
 /// Replaces the names of groups by their ids, which permissions compare.
-fn group_ids(p: &mut Processing, mut groups: Vec<Arc<str>>) -> Result<Vec<Arc<str>>> {
+fn group_ids(p: &mut Processing, mut groups: Vec<Arc<str>>) -> Step<Vec<Arc<str>>> {
     if !p.config.rules.resolves_group_names {
         return Ok(groups);
     }
@@ -122,8 +122,15 @@ fn group_ids(p: &mut Processing, mut groups: Vec<Arc<str>>) -> Result<Vec<Arc<st
         p.remembered.group_ids = (head, identity::groups_by_name(p.txn)?);
     }
     for group in &mut groups {
-        if let Some(id) = p.remembered.group_ids.1.get(&**group) {
-            *group = id.as_str().into();
+        match p.remembered.group_ids.1.get(&**group).map(Vec::as_slice) {
+            None => {}
+            Some([id]) => *group = id.as_str().into(),
+            Some(ids) => {
+                return Err(Failure::extract_value(format!(
+                    "Expected one group with the name '{group}', but found [{}]. Use a group's id, or rename the others.",
+                    ids.join(", ")
+                )));
+            }
         }
     }
     Ok(groups)
@@ -167,7 +174,7 @@ fn priority(p: &mut Processing, scope: Key, model: &UserTask) -> Step<i32> {
     let Some(number) = &model.priority else {
         return Ok(PRIORITY_DEFAULT);
     };
-    let priority = expressions::number(p, scope, number)?;
+    let priority = expressions::integer(p, scope, number)?;
     if (0..=PRIORITY_MAX).contains(&priority) {
         return Ok(priority);
     }
@@ -281,13 +288,13 @@ fn json_list(names: &[Arc<str>]) -> String {
     format!("[{}]", names.join(","))
 }
 
-/// Creates a task that the engine manages.
-pub(crate) fn create(
+/// A new task that the engine manages. Its element instance already refers to it.
+pub(crate) fn new_task(
     p: &mut Processing,
     instance: &ElementInstance,
     model: &UserTask,
     properties: Properties,
-) -> Result<()> {
+) -> Result<values::UserTask> {
     let key = p.next_key()?;
     let text = |value: Option<Arc<str>>| value.as_deref().unwrap_or_default().to_owned();
     let list = |names: Option<Vec<Arc<str>>>| {
@@ -326,5 +333,5 @@ pub(crate) fn create(
     };
     p.instances
         .change(instance.key, |instance| instance.user_task_key = key);
-    task_listeners::create(p, task)
+    Ok(task)
 }

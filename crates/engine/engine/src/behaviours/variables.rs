@@ -9,8 +9,7 @@ use skep_protocol::{Key, VariableIntent};
 use skep_state::{ENTRY_OVERHEAD, EVALUATION_BYTES_MAX, LimitExceeded};
 use smallvec::SmallVec;
 
-use crate::behaviours::ad_hoc;
-use crate::behaviours::conditions;
+use crate::behaviours::{ad_hoc, conditions};
 use crate::instances::ElementInstance;
 use crate::json::{Document, ObjectBuilder};
 use crate::processing::{Processing, RECORD_OVERHEAD, Result};
@@ -72,7 +71,9 @@ pub(crate) fn propagate(p: &mut Processing, from: Key, document: Document) -> Re
                     Some(variable) if !json_eq(&variable.value, &value) => {
                         set(p, &scope, name, value, &mut changes)?;
                     }
-                    Some(_) if ad_hoc::keeps_variables(&scope) => {}
+                    Some(_)
+                        if ad_hoc::keeps_variables(&scope)
+                            && (scope.key != from || ad_hoc::is_inner(&scope)) => {}
                     _ => rest.push((name, value)),
                 }
             }

@@ -1,7 +1,7 @@
 //! The business rule task that evaluates a decision. Its output becomes a variable, and the task
 //! completes at once.
 
-use skep_bpmn::model::Decision;
+use skep_bpmn::model::{Binding, Decision};
 use skep_protocol::values::{self, IncidentErrorType};
 use skep_protocol::{DecisionEvaluationIntent, Key};
 
@@ -27,7 +27,21 @@ pub(crate) fn activate(
 /// fails.
 fn evaluate(p: &mut Processing, instance: &ElementInstance, called: &Decision) -> Step<String> {
     let id = expressions::name(p, instance.key, "decision id", &called.decision_id)?;
-    let key = bindings::find(p, instance, Bound::Decision, &id, &called.binding)?;
+    let binding = match (&called.binding, &called.tag_expression) {
+        (Binding::VersionTag(_), Some(tag)) => {
+            match expressions::name(p, instance.key, "version tag", tag) {
+                Err(Stop::Incident(failure)) => {
+                    return Err(Stop::Incident(Failure::new(
+                        IncidentErrorType::CalledDecisionError,
+                        failure.message,
+                    )));
+                }
+                tag => &Binding::VersionTag(tag?),
+            }
+        }
+        (binding, _) => binding,
+    };
+    let key = bindings::find(p, instance, Bound::Decision, &id, binding)?;
     let found = decisions::by_key(p, key)?;
     let found = found.unwrap_or_else(|| panic!("decision {key} of '{id}' is known, but not there"));
     let mut record = values::DecisionEvaluation {

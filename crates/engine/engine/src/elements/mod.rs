@@ -64,9 +64,9 @@ pub(crate) fn activate(p: &mut Processing, instance: &ElementInstance) -> Step<(
         }
         repetitions::begin(p, instance)?;
     }
-    if listeners::at_beginning(instance) {
-        mappings::inputs(p, instance)?;
+    if listeners::at_beginning(instance) && !is_empty_task(instance) {
         ad_hoc::create_variables(p, instance)?;
+        mappings::inputs(p, instance)?;
     }
     if listeners::begin_next(p, instance, ListenerEvent::Start)? {
         return Ok(());
@@ -129,6 +129,14 @@ pub(crate) fn complete(p: &mut Processing, instance: &ElementInstance) -> Step<(
     leave(p, instance)
 }
 
+/// Such a task only documents work that is done elsewhere, so its mappings have no effect.
+fn is_empty_task(instance: &ElementInstance) -> bool {
+    matches!(
+        instance.element().kind,
+        ElementKind::ManualTask | ElementKind::Task
+    )
+}
+
 fn stop_if_oversized(p: &Processing) -> Step<()> {
     let Some(Retry::RaiseIncident(limit)) = p.retry else {
         return Ok(());
@@ -148,6 +156,7 @@ fn bring_out(p: &mut Processing, instance: &ElementInstance) -> Step<()> {
         return multi_instance::bring_out(p, instance, model);
     }
     match &instance.element().kind {
+        _ if is_empty_task(instance) => Ok(()),
         ElementKind::StartEvent(_) => start_event::bring_out(p, instance),
         ElementKind::BoundaryEvent(boundary) => boundary_event::bring_out(p, instance, boundary),
         ElementKind::IntermediateCatchEvent(catch) if catch.behind_event_based_gateway => {
@@ -155,8 +164,8 @@ fn bring_out(p: &mut Processing, instance: &ElementInstance) -> Step<()> {
         }
         ElementKind::CallActivity(_) => call_activity::bring_out(p, instance),
         ElementKind::AdHocSubProcess(model) => {
-            bring_out_trigger(p, instance)?;
-            ad_hoc_sub_process::bring_out(p, instance, model)
+            ad_hoc_sub_process::bring_out(p, instance, model)?;
+            bring_out_trigger(p, instance)
         }
         _ => bring_out_trigger(p, instance),
     }

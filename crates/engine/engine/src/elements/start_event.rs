@@ -1,15 +1,20 @@
 //! Start events. A triggered one propagates the trigger's variables, unless it has output
 //! mappings.
 
+use skep_protocol::Feature;
+
 use crate::behaviours::incidents::Step;
-use crate::behaviours::{events, lifecycle, mappings, variables};
+use crate::behaviours::{events, lifecycle, variables};
 use crate::instances::ElementInstance;
 use crate::json::Document;
 use crate::processing::{Processing, Result};
 
 pub(crate) fn activate(p: &mut Processing, instance: &ElementInstance) -> Step<()> {
     let scope = p.existing_instance(instance.flow_scope_key)?;
-    if let Some(document) = events::take(p, &scope, instance.element)? {
+    if !scope.is_process() && scope.has_triggers && p.supports(Feature::LateSubscriptions) {
+        // Its variables become local only for output mappings.
+        events::hand_over(p, &scope, instance, instance.element)?;
+    } else if let Some(document) = events::take(p, &scope, instance.element)? {
         variables::merge_local(p, instance.key, document)?;
     }
     lifecycle::activated_and_done(p, instance);
@@ -17,7 +22,8 @@ pub(crate) fn activate(p: &mut Processing, instance: &ElementInstance) -> Step<(
 }
 
 pub(crate) fn bring_out(p: &mut Processing, instance: &ElementInstance) -> Step<()> {
-    if !mappings::outputs(p, instance)? {
+    super::bring_out_trigger(p, instance)?;
+    if instance.element().outputs.is_empty() {
         propagate_own_variables(p, instance)?;
     }
     Ok(())

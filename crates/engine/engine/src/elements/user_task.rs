@@ -3,7 +3,7 @@
 use skep_bpmn::model::{UserTask, UserTaskImplementation};
 
 use crate::behaviours::incidents::Step;
-use crate::behaviours::{jobs, lifecycle, subscriptions, user_tasks};
+use crate::behaviours::{jobs, lifecycle, subscriptions, task_listeners, user_tasks};
 use crate::instances::ElementInstance;
 use crate::processing::Processing;
 
@@ -26,7 +26,10 @@ pub(crate) fn activate(
             job.priority = priority;
             jobs::create(p, instance, job)?;
         }
-        UserTaskImplementation::Native => user_tasks::create(p, instance, model, properties)?,
+        UserTaskImplementation::Native => {
+            let task = user_tasks::new_task(p, instance, model, properties)?;
+            task_listeners::create(p, task)?;
+        }
     }
     lifecycle::activated(p, instance);
     Ok(())

@@ -79,6 +79,24 @@ fn report(
     }
     let history = append(p, &mut agent, report)?;
     reporter.pending += history.iter().filter(|item| !item.is_duplicate).count() as u32;
+    if event == AgentInstanceIntent::Created {
+        // The agent outlives a retry of its job, so its first configuration must too.
+        for (_, result) in report
+            .history
+            .iter()
+            .zip(&history)
+            .filter(|(item, _)| item.role == "CONFIGURATION")
+        {
+            if let Some(item) = table.commit_one(p.txn, element.key.0, result.history_item_key)? {
+                reporter.pending -= 1;
+                p.event(
+                    Key(item.history_item_key),
+                    AgentHistoryIntent::Committed,
+                    item,
+                );
+            }
+        }
+    }
     table.set_reporter(p.txn, element.key.0, &reporter);
     table.set(p.txn, &agent);
     if event == AgentInstanceIntent::Updated {
@@ -180,8 +198,11 @@ fn claim(
         return Ok(Err(Rejection::not_found(reason)));
     };
     let last = Key(agent.element_instance_key);
-    let is_held =
-        last != element.key && p.instance(last)?.is_some_and(|last| last.job_key.is_some());
+    let other_job = p
+        .instance(last)?
+        .filter(|it| it.key != element.key)
+        .map_or(Key::NONE, |it| it.job_key);
+    let is_held = jobs::get(p.txn, other_job)?.is_some_and(|it| it.state() == JobState::Activated);
     Ok(
         if reporter.agent != 0 && reporter.agent != agent.agent_instance_key {
             Err(already_associated(element, reporter))

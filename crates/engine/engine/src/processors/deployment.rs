@@ -82,7 +82,7 @@ fn unreadable_for_others(deployment: &values::Deployment) -> Option<Rejection> {
 fn in_plain_utf8(deployment: &values::Deployment) -> Cow<'_, values::Deployment> {
     let mut deployment = Cow::Borrowed(deployment);
     for index in 0..deployment.resources.len() {
-        if !resources::is_read(&deployment.resources[index].resource_name) {
+        if !resources::is_read(&deployment.resources[index]) {
             continue;
         }
         if let Some(text) = skep_bpmn::in_plain_utf8(&deployment.resources[index].resource) {

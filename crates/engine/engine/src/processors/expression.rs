@@ -43,8 +43,12 @@ fn evaluate(
         }
     };
     let Some(source) = asked.expression.strip_prefix('=') else {
+        let result = match Value::from_json(&asked.expression) {
+            Ok(value @ (Value::Null | Value::Boolean(_) | Value::Number(_))) => value.to_json(),
+            _ => string(&asked.expression),
+        };
         return Ok(Ok(values::Expression {
-            result: string(&asked.expression),
+            result,
             ..asked.clone()
         }));
     };

@@ -2,14 +2,12 @@
 
 mod update;
 
-use skep_protocol::values;
-use skep_protocol::{Command, Intent, JobIntent, Key, RecordValue, Rejection};
+use skep_protocol::{Command, Intent, JobIntent, Key, RecordValue, Rejection, values};
 
-use crate::behaviours::banned;
 use crate::behaviours::errors::{self, Caught};
 use crate::behaviours::incidents::{self, Failure};
 use crate::behaviours::{
-    agents, business_ids, events, jobs as behaviour, lifecycle, listeners, suspension,
+    agents, banned, business_ids, events, jobs as behaviour, lifecycle, listeners, suspension,
     task_listeners, variables,
 };
 use crate::json::Document;
@@ -241,10 +239,16 @@ fn throw_error(p: &mut Processing, command: &Command, value: &values::Job) -> Re
     if document(p, command, &value.variables).is_none() {
         return Ok(());
     }
-    if before.job.kind() == JobKind::TaskListener {
+    if matches!(
+        before.job.kind(),
+        JobKind::TaskListener | JobKind::ExecutionListener
+    ) {
         let reason = format!(
-            "Cannot throw BPMN error from TASK_LISTENER job with key '{}', type '{}' and processInstanceKey '{}'",
-            command.key, before.job.job_type, before.job.process_instance_key
+            "Cannot throw BPMN error from {} job with key '{}', type '{}' and processInstanceKey '{}'",
+            before.job.kind().name(),
+            command.key,
+            before.job.job_type,
+            before.job.process_instance_key
         );
         p.reject(command, Rejection::invalid_state(reason));
         return Ok(());
@@ -257,14 +261,7 @@ fn throw_error(p: &mut Processing, command: &Command, value: &values::Job) -> Re
     };
     let instance = p.existing_instance(Key(before.job.element_instance_key))?;
     p.event(command.key, JobIntent::ErrorThrown, job.clone());
-    let caught = match job.kind() {
-        JobKind::BpmnElement | JobKind::TaskListener | JobKind::AdHocSubProcess => {
-            errors::find(p, &instance, &value.error_code)?
-        }
-        // The element is not active during its listeners, and so throws no error.
-        JobKind::ExecutionListener => Caught::Nowhere(Vec::new()),
-    };
-    match caught {
+    match errors::find(p, &instance, &value.error_code)? {
         Caught::By { catcher, event } => {
             jobs::delete(p.txn, command.key, &before);
             agents::job_ended(p, &before.job, false)?;

@@ -1,10 +1,11 @@
 //! PROCESS_INSTANCE: cancels instances, and executes the steps of element instances.
 
 use skep_bpmn::model::ElementKind;
-use skep_protocol::values;
-use skep_protocol::{Command, Intent, Key, ProcessInstanceIntent, RecordValue, Rejection};
+use skep_protocol::{
+    Command, Feature, Intent, Key, ProcessInstanceIntent, RecordValue, Rejection, values,
+};
 
-use crate::behaviours::{calls, incidents, joins, lifecycle, listeners, subscriptions};
+use crate::behaviours::{ad_hoc, calls, incidents, joins, lifecycle, listeners, subscriptions};
 use crate::elements;
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
@@ -68,6 +69,13 @@ fn cancel(p: &mut Processing, command: &Command) -> Result<()> {
         );
         p.reject(command, Rejection::invalid_state(reason));
         return Ok(());
+    }
+    if p.supports(Feature::FullerRecords) {
+        p.event(
+            command.key,
+            ProcessInstanceIntent::Canceling,
+            instance.value(),
+        );
     }
     lifecycle::schedule_termination(p, &instance);
     p.respond(
@@ -229,7 +237,7 @@ fn refuse_in_closed_scope(
         return Ok(false);
     }
     let scope = p.existing_instance(instance.flow_scope_key)?;
-    if scope.admits(instance.element) {
+    if scope.admits(instance.element) || ad_hoc::is_done_in_time(&scope, instance) {
         return Ok(false);
     }
     let reason = format!(

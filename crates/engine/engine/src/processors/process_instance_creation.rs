@@ -10,9 +10,9 @@ use skep_protocol::{
     Command, Intent, Key, ProcessInstanceCreationIntent, RecordValue, Rejection, values,
 };
 
-use crate::behaviours::business_ids;
 use crate::behaviours::incidents::{Step, Stop};
 use crate::behaviours::instances::{self, ACTIVATABLE_TYPES, Creator};
+use crate::behaviours::{business_ids, deletions};
 use crate::definitions::Definition;
 use crate::json::Document;
 use crate::processing::{Processing, Result};
@@ -168,7 +168,9 @@ fn find(
     } else if value.process_definition_key >= 0 {
         let key = Key(value.process_definition_key);
         let found = p.definitions.process(p.txn, key)?;
-        let found = found.filter(|process| !process.is_deleting);
+        if let Some(process) = found.as_ref().filter(|it| it.is_deleting) {
+            return Ok(Err(deletions::draining(process)));
+        }
         found.ok_or_else(|| missing(format_args!("key '{key}'")))
     } else {
         let reason = "Expected at least a bpmnProcessId or a key greater than -1, but none given";

@@ -24,7 +24,8 @@ use skep_protocol::{
 
 use crate::behaviours::user_tasks::Properties;
 use crate::behaviours::{
-    agents, banned, business_ids, deletions, instance_tree, jobs as job_behaviour, message_starts,
+    ad_hoc, agents, banned, business_ids, deletions, instance_tree, jobs as job_behaviour,
+    message_starts,
 };
 use crate::definitions::Definition;
 use crate::instances::ElementInstance;
@@ -105,9 +106,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     };
     let target = Key(value.target_process_definition_key);
     let found = p.definitions.process(p.txn, target)?;
-    let Some(target) =
-        found.filter(|target| !target.is_deleting && target.tenant == root.process.tenant)
-    else {
+    let Some(target) = found.filter(|target| target.tenant == root.process.tenant) else {
         let reason = format!(
             "Expected to migrate process instance to process definition but no process definition found with key '{target}'"
         );
@@ -132,6 +131,9 @@ fn check(
     target: Arc<Definition>,
     value: &values::ProcessInstanceMigration,
 ) -> Result<Checked<(Migration, Vec<ElementInstance>)>> {
+    if target.is_deleting {
+        return Ok(Err(deletions::draining(&target)));
+    }
     if let Some(rejection) = checks::correlation_key(p, root, &target)? {
         return Ok(Err(rejection));
     }
@@ -174,6 +176,9 @@ fn migrate(
     for instance in instances {
         migrate_instance(p, migration, instance)?;
     }
+    for instance in instances.iter().filter_map(|it| migration.become_of(it)) {
+        ad_hoc::describe_again(p, &instance)?;
+    }
     let (root, target) = (&instances[0], &migration.target);
     if root.process.id != target.id {
         business_ids::instance_migrated(p, root, &target.id);
@@ -208,8 +213,8 @@ fn migrate_instance(
         tasks::convert(p, before, &instance, properties)?;
     } else {
         migrate_job(p, &instance)?;
-        migrate_user_task(p, &instance)?;
     }
+    migrate_user_task(p, instance.key)?;
     migrate_incident(p, &instance, instance.key)?;
     migrate_variables(p, &instance)?;
     compensations::migrate(p, migration, before.key);
@@ -235,7 +240,8 @@ fn migrate_job(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
     migrate_incident(p, instance, key)
 }
 
-fn migrate_user_task(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
+fn migrate_user_task(p: &mut Processing, element: Key) -> Result<()> {
+    let instance = p.existing_instance(element)?;
     let key = instance.user_task_key;
     if !key.is_some() {
         return Ok(());
@@ -274,7 +280,7 @@ fn migrate_variables(p: &mut Processing, instance: &ElementInstance) -> Result<(
     for (name, variable) in variables::of_scope(p.txn, instance.key)? {
         let value = values::Variable {
             name,
-            value: String::new(),
+            value: "null".to_owned(),
             scope_key: instance.key.0,
             process_instance_key: instance.process_instance_key.0,
             process_definition_key: instance.process.key.0,

@@ -14,9 +14,8 @@ use skep_protocol::{
     Command, Key, ProcessInstanceModificationIntent, RecordValue, Rejection, values,
 };
 
-use crate::behaviours::banned;
 use crate::behaviours::incidents::{Step, Stop};
-use crate::behaviours::{instance_tree, lifecycle, task_listeners};
+use crate::behaviours::{banned, instance_tree};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::ElementState;
@@ -30,7 +29,13 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         return Ok(());
     }
     let root = p.instance(command.key)?;
-    let Some(root) = root.filter(|root| root.is_process() && is_usable(root)) else {
+    // An instance that is being canceled may still wait for the listeners of a task.
+    let only_terminates =
+        value.activate_instructions.is_empty() && value.move_instructions.is_empty();
+    let is_open = |root: &ElementInstance| {
+        is_usable(root) || only_terminates && root.state == ElementState::Terminating
+    };
+    let Some(root) = root.filter(|root| root.is_process() && is_open(root)) else {
         let reason = format!(
             "Expected to modify process instance but no process instance found with key '{}'",
             command.key
@@ -79,7 +84,7 @@ fn plan(
     instances: &[ElementInstance],
     value: &values::ProcessInstanceModification,
 ) -> Possible<(activation::Plan, Vec<Key>)> {
-    let activations = activation::plan(root, instances, &value.activate_instructions)?;
+    let activations = activation::plan(root, instances, value)?;
     let terminated =
         termination::plan(root, instances, &activations, &value.terminate_instructions)?;
     activations.check(root, &terminated)?;
@@ -99,15 +104,13 @@ fn modify(
     for (instruction, scopes) in modified.activate_instructions.iter_mut().zip(ancestors) {
         instruction.ancestor_scope_keys = scopes;
     }
+    let named: Vec<Key> = modified
+        .terminate_instructions
+        .iter()
+        .map(|it| Key(it.element_instance_key))
+        .collect();
     let intent = ProcessInstanceModificationIntent::Modified;
     p.event(command.key, intent, modified.clone());
     p.respond(command.key, intent, modified);
-    for &key in terminated {
-        let instance = p.existing_instance(key)?;
-        if instance.state != ElementState::Terminating {
-            task_listeners::leave_out(p, &instance)?;
-            lifecycle::schedule_termination(p, &instance);
-        }
-    }
-    Ok(())
+    Ok(termination::execute(p, &named, terminated)?)
 }

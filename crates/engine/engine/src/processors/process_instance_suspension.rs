@@ -52,8 +52,19 @@ fn existing(
     action: &str,
 ) -> Result<Option<ElementInstance>> {
     let found = p.instance(command.key)?;
-    let found =
-        found.filter(|found| found.is_process() && found.state != ElementState::Terminating);
+    let found = found.filter(ElementInstance::is_process);
+    let is_ending = found
+        .as_ref()
+        .is_some_and(|it| it.state == ElementState::Terminating);
+    if is_ending && command.intent == ProcessInstanceIntent::Suspend.into() {
+        let reason = format!(
+            "Expected to suspend a process instance with key '{}', but it is being canceled",
+            command.key
+        );
+        p.reject(command, Rejection::invalid_state(reason));
+        return Ok(None);
+    }
+    let found = found.filter(|_| !is_ending);
     if found.is_none() {
         let reason = format!(
             "Expected to {action} a process instance with key '{}', but no such process was found",

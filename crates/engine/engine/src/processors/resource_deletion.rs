@@ -2,7 +2,9 @@
 //! the others.
 
 use skep_protocol::values::BatchOperationType;
-use skep_protocol::{Command, Key, RecordValue, Rejection, ResourceDeletionIntent, values};
+use skep_protocol::{
+    Command, Feature, Key, RecordValue, Rejection, ResourceDeletionIntent, values,
+};
 
 use crate::behaviours::{deletions, distribution};
 use crate::processing::{Processing, Result};
@@ -44,7 +46,12 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         false => p.next_key()?,
     };
     let is_decision = matches!(deletable, deletions::Deletable::Decisions(_));
+    let named = p
+        .supports(Feature::FullerRecords)
+        .then(|| deletable.type_and_id());
     let event = values::ResourceDeletion {
+        resource_type: named.map(|it| it.0.to_owned()),
+        resource_id: named.map(|it| it.1.to_owned()),
         is_decision: (!deletion.decision_history.is_empty()).then_some(is_decision),
         ..deletion.clone()
     };

@@ -2,8 +2,7 @@
 
 use skep_protocol::{Command, Key, RecordValue, Rejection, TimerIntent, values};
 
-use crate::behaviours::events::{self, Trigger};
-use crate::behaviours::{incidents, timer_starts, timers as behaviour};
+use crate::behaviours::{events, incidents, timer_starts, timers as behaviour};
 use crate::processing::{Processing, Result};
 use crate::tables::timers;
 
@@ -40,7 +39,7 @@ pub(super) fn trigger(p: &mut Processing, command: &Command, timer: values::Time
     if !Key(timer.element_instance_key).is_some() {
         return timer_starts::trigger(p, command.key, &timer);
     }
-    if events::trigger(p, owner, &timer.target_element_id, "")? == Trigger::Refused {
+    if !events::is_awaited(p, owner, &timer.target_element_id)? {
         // The timer remains until its element ends and cancels it, but it is never due again.
         timers::create(p.txn, command.key, &timer);
         timers::forget_due_date(p.txn, command.key, &timer);
@@ -52,6 +51,7 @@ pub(super) fn trigger(p: &mut Processing, command: &Command, timer: values::Time
         return Ok(());
     }
     p.event(command.key, TimerIntent::Triggered, timer.clone());
+    events::trigger(p, owner, &timer.target_element_id, "")?;
     if let Some(instance) = p.instance(owner)? {
         let next = behaviour::create_next(p, &instance, &timer);
         incidents::raise_if_stopped(p, &instance, next)?;

@@ -129,6 +129,17 @@ impl Agents {
         Ok(items)
     }
 
+    /// Removes one pending item, and keeps its id.
+    pub fn commit_one(
+        self,
+        txn: &mut dyn Txn,
+        element: i64,
+        item: i64,
+    ) -> Result<Option<AgentHistory>, StateError> {
+        let key = self.entry(Kind::Pending, element).i64(item);
+        Ok(read(txn, &key)?.inspect(|_| delete(txn, &key)))
+    }
+
     /// Removes the first agent.
     pub fn take_first(self, txn: &mut dyn Txn) -> Result<Option<AgentInstance>, StateError> {
         let table = self.table(prefix::AGENTS);

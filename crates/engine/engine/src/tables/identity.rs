@@ -64,28 +64,25 @@ pub fn load(state: &dyn Read) -> Result<Directory, StateError> {
     Ok(directory)
 }
 
-/// The id of each group by its name. Names that are ambiguous or are a group's id are left out,
-/// since a guess could show a task to the wrong people.
-pub(crate) fn groups_by_name(state: &dyn Read) -> Result<BTreeMap<String, String>, StateError> {
+/// The ids of the groups with each name. A name that is also a group's id is left out.
+pub(crate) fn groups_by_name(
+    state: &dyn Read,
+) -> Result<BTreeMap<String, Vec<String>>, StateError> {
     let kind = IdentityKind::Group as i32;
     let (from, to) = (by_path(&kind.to_string()), by_path(&(kind + 1).to_string()));
-    let mut found = BTreeMap::new();
+    let (mut found, mut ids) = (BTreeMap::<_, Vec<_>>::new(), vec![String::new()]);
     scan_range(state, from.as_bytes(), to.as_bytes(), |key, value| {
         let entry: IdentityEntry = decode(key, value)?;
         if !entry.is_membership() {
-            found.insert(entry.id.clone(), None);
-            found
-                .entry(entry.name)
-                .and_modify(|id| *id = None)
-                .or_insert(Some(entry.id));
+            ids.push(entry.id.clone());
+            found.entry(entry.name).or_default().push(entry.id);
         }
         Ok(Visit::Next)
     })?;
-    found.remove("");
-    Ok(found
-        .into_iter()
-        .filter_map(|(name, id)| Some((name, id?)))
-        .collect())
+    for id in ids {
+        found.remove(&id);
+    }
+    Ok(found)
 }
 
 /// Answers a query with the changes since its version or, if those are not kept, with a page.

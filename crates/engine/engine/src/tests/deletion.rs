@@ -110,7 +110,7 @@ fn deleted_definition_stays_until_remote_instances_end() {
             .is_none()
     );
     let rejection = create(&mut world, 2, key).unwrap_err();
-    assert_eq!(rejection.rejection_type, RejectionType::NotFound);
+    assert_eq!(rejection.rejection_type, RejectionType::InvalidState);
     for (index, instance) in instances.into_iter().enumerate() {
         let gone = world.partition(2).keys(ProcessIntent::Deleted);
         assert_eq!(gone.len(), 0, "{index}");

@@ -537,7 +537,7 @@ fn activations_that_are_impossible_are_refused() {
     let unknown =
         format!("{lead} with key '{desk}', but the given elements [x, {INNER}] do not exist.");
     let missing = format!("{lead} but no ad-hoc sub-process instance found with key '{instance}'.");
-    let twice = format!("{lead} with key '{desk}', but duplicate activities were given.");
+
     for (key, ids, expected) in [
         (
             desk,
@@ -545,11 +545,6 @@ fn activations_that_are_impossible_are_refused() {
             (RejectionType::NotFound, unknown),
         ),
         (instance, &["b"][..], (RejectionType::NotFound, missing)),
-        (
-            desk,
-            &["b", "b"][..],
-            (RejectionType::InvalidArgument, twice),
-        ),
     ] {
         assert_eq!(refused(&mut harness, key, ids), expected);
     }

@@ -72,13 +72,13 @@ fn the_worker_is_asked_at_the_beginning_and_after_each_part() {
     decide(&mut harness, job, "{}", decision(&[], true, false)).unwrap();
     assert!(harness.happened("p COMPLETED"));
     assert_eq!(harness.count(&format!("{INNER} COMPLETED")), 1);
-    // What the worker has remembered was its own.
+    // What the worker has remembered reaches the instance, but not what it gave to an element.
     let variables: Vec<values::Variable> =
         values_of(&harness, skep_protocol::VariableIntent::Created);
     let names = variables.iter().filter(|it| it.scope_key == instance.0);
     assert_eq!(
         names.map(|it| it.name.as_str()).collect::<Vec<_>>(),
-        ["goal"]
+        ["goal", "memory"]
     );
     harness.assert_clean();
 }

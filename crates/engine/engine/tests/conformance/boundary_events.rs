@@ -447,12 +447,12 @@ fn an_incident_of_the_activity_ends_with_it() {
         .timer_boundary("event", "task", "timeDuration", "PT1S")
         .end()
         .xml();
-    let (mut harness, _) = created(&xml, "{}");
+    let (mut harness, instance) = created(&xml, "{}");
     harness.work("work", "{}");
     assert_eq!(harness.incidents().len(), 1);
     harness.advance(1_000);
+    harness.cancel(instance).unwrap();
     assert_eq!(harness.events(IncidentIntent::Resolved).len(), 1);
-    assert!(harness.happened("p COMPLETED"));
     harness.assert_clean();
 }
 

@@ -69,7 +69,7 @@ fn call_activity_gives_another_business_id_or_none() {
     for (given, expected) in [
         ("=kind + &quot;-1&quot;", "x-1"),
         ("fixed", "fixed"),
-        ("", "order-7"),
+        ("", ""),
     ] {
         let mut harness = calling(given);
         given::create(&mut harness, named("order-7", r#"{"kind":"x"}"#)).unwrap();

@@ -229,7 +229,7 @@ fn cron_boundary_event_repeats_until_its_activity_ends() {
 }
 
 #[test]
-fn an_activity_that_cannot_complete_can_still_be_interrupted() {
+fn an_activity_that_cannot_complete_is_not_interrupted() {
     let builder = process("p")
         .service_task("task", "work")
         .output("=assert(missing, missing != null)", "x")
@@ -243,7 +243,11 @@ fn an_activity_that_cannot_complete_can_still_be_interrupted() {
         IncidentErrorType::IoMappingError
     );
     harness.advance(60_000);
-    assert!(harness.happened("timeout COMPLETED") && harness.happened("p COMPLETED"));
+    harness
+        .set_variables(harness.key_of("p"), r#"{"missing":1}"#, false)
+        .unwrap();
+    harness.resolve(harness.incidents()[0].0).unwrap();
+    assert!(harness.happened("fine COMPLETED") && !harness.happened("late ACTIVATING"));
     assert_eq!(harness.events(IncidentIntent::Resolved).len(), 1);
     harness.assert_clean();
 }

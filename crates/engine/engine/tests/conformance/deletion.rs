@@ -109,7 +109,7 @@ fn a_process_with_instances_drains_and_then_is_gone() {
     assert_eq!(harness.events(ProcessIntent::Draining).len(), 1);
     assert_eq!(harness.events(ProcessIntent::Deleted).len(), 0);
     let (kind, _) = refusal(start(&mut harness, second));
-    assert_eq!(kind, RejectionType::NotFound);
+    assert_eq!(kind, RejectionType::InvalidState);
     let (kind, reason) = refusal(delete(&mut harness, second));
     assert_eq!(kind, RejectionType::InvalidState);
     assert!(reason.contains("is being deleted already"), "{reason}");

@@ -95,15 +95,15 @@ fn non_interrupting_event_runs_beside_its_scope_repeatedly() {
     assert!(!harness.happened("task TERMINATING"));
     let jobs = harness.activate("handle", 10);
     assert_eq!(jobs.len(), 2);
-    for ((_, job), n) in jobs.iter().zip(1..) {
-        assert!(job.variables.contains(&format!(r#""n":{n}"#)));
+    for (_, job) in &jobs {
+        assert!(job.variables.contains(r#""n":2"#));
     }
     harness.work("work", "{}");
     assert!(!harness.happened("sub COMPLETING"), "it waits for both");
     harness.complete(jobs[0].0, "{}").unwrap();
     assert!(!harness.happened("sub COMPLETING"));
     harness.complete(jobs[1].0, "{}").unwrap();
-    assert_eq!(harness.variables(instance), [r#"key="k""#]);
+    assert_eq!(harness.variables(instance), [r#"key="k""#, "n=2"]);
     harness.work("after", "{}");
     harness.assert_clean();
 }
@@ -126,11 +126,11 @@ fn timer_cycle_repeats_as_often_as_given() {
 }
 
 #[test]
-fn event_variables_stay_in_the_event_sub_process() {
+fn event_variables_reach_the_instance() {
     let (mut harness, instance) = harness(ERROR, true);
     throw(&mut harness, "work", "E");
-    assert_eq!(harness.variables(harness.key_of("on")), ["x=1"]);
-    assert_eq!(harness.variables(instance), [r#"key="k""#]);
+    assert!(harness.variables(harness.key_of("on")).is_empty());
+    assert_eq!(harness.variables(instance), [r#"key="k""#, "x=1"]);
 }
 
 #[test]
@@ -280,16 +280,14 @@ fn failed_input_mapping_is_an_incident_and_keeps_the_trigger() {
         .set_variables(instance, r#"{"ok":true}"#, false)
         .unwrap();
     harness.resolve(incident).unwrap();
-    assert_eq!(
-        harness.variables(harness.key_of("on")),
-        ["checked=true", "x=1"]
-    );
+    assert_eq!(harness.variables(harness.key_of("on")), ["checked=true"]);
+    assert_eq!(harness.variables(instance), ["ok=true", "x=1"]);
     harness.work("handle", "{}");
     harness.assert_clean();
 }
 
 #[test]
-fn failed_subscription_is_an_incident_of_the_process() {
+fn failed_subscription_is_an_incident_of_the_start_event() {
     let xml = ProcessBuilder::new("p")
         .definitions(DEFINITIONS)
         .start()
@@ -301,8 +299,7 @@ fn failed_subscription_is_an_incident_of_the_process() {
     let mut harness = Harness::with(&xml);
     let instance = harness.create("p", r#"{"key":true}"#);
     let (incident, value) = harness.incidents()[0].clone();
-    assert_eq!(value.element_instance_key, instance.0);
-    assert!(!harness.happened("p ACTIVATED"));
+    assert_eq!(harness.active(), ["p", &value.element_id]);
     harness
         .set_variables(instance, r#"{"key":"k"}"#, false)
         .unwrap();

@@ -226,7 +226,7 @@ fn listeners_start_over_after_an_incident_of_their_job_type() {
 }
 
 #[test]
-fn activation_failing_after_listeners_is_retried_without_them() {
+fn activation_failing_after_listeners_is_retried_with_them() {
     let process = ProcessBuilder::new("p")
         .start()
         .service_task("task", "=type")
@@ -239,14 +239,15 @@ fn activation_failing_after_listeners_is_retried_without_them() {
         .set_variables(instance, r#"{"type":"work"}"#, false)
         .unwrap();
     harness.resolve(incident).unwrap();
-    assert_eq!(harness.variables(harness.key_of("task")), ["a=2"]);
+    assert_eq!(harness.variables(harness.key_of("task")), ["a=1"]);
+    harness.work("s1", "{}");
     harness.work("work", "{}");
     assert!(harness.happened("p COMPLETED"));
     harness.assert_clean();
 }
 
 #[test]
-fn error_thrown_by_a_listener_is_an_incident() {
+fn error_thrown_by_a_listener_is_rejected() {
     let process = task(&ALL).end().error_boundary("event", "task", "E").end();
     let (mut harness, instance) = created(&process, "{}");
     let job = harness.job("s1");
@@ -254,9 +255,10 @@ fn error_thrown_by_a_listener_is_an_incident() {
         error_code: "E".to_owned(),
         ..Default::default()
     };
-    harness.report(job, JobIntent::ThrowError, error).unwrap();
-    let (_, value) = harness.incidents()[0].clone();
-    assert_eq!(value.error_type(), IncidentErrorType::UnhandledErrorEvent);
+    harness
+        .report(job, JobIntent::ThrowError, error)
+        .unwrap_err();
+    assert!(harness.incidents().is_empty());
     assert!(!harness.happened("event ACTIVATING"));
     harness.cancel(instance).unwrap();
     harness.assert_clean();
@@ -274,17 +276,11 @@ fn a_listener_ends_with_its_element() {
             for job_type in ["s1", "s2", "work"] {
                 harness.work(job_type, "{}");
             }
-            // An element can be interrupted until its listeners are done.
-            harness.advance(1_000);
-            assert!(harness.happened("late COMPLETED"));
-        } else {
-            harness.advance(1_000);
-            assert!(
-                !harness.happened("late ACTIVATING"),
-                "it is not waited for yet"
-            );
-            harness.cancel(instance).unwrap();
         }
+        // Its boundary events are awaited only between its listeners.
+        harness.advance(1_000);
+        assert!(!harness.happened("late ACTIVATING"));
+        harness.cancel(instance).unwrap();
         assert_eq!(harness.events(JobIntent::Canceled).len(), 1, "{event}");
         assert!(harness.events(IncidentIntent::Created).is_empty());
         harness.assert_clean();
@@ -375,8 +371,8 @@ fn each_repetition_has_its_listeners() {
         let (key, job) = harness.activate("s", 10).remove(0);
         assert!(job.variables.contains(&format!(r#""i":{round}"#)));
         harness.complete(key, "{}").unwrap();
-        harness.work("work", "{}");
-        harness.work("e", &format!(r#"{{"o":{round}}}"#));
+        harness.work("work", &format!(r#"{{"o":{round}}}"#));
+        harness.work("e", r#"{"o":0}"#);
     }
     assert_eq!(harness.variables(instance), ["out=[1,2]"]);
     harness.work("after", "{}");
@@ -431,7 +427,7 @@ fn listener_before_all_repetitions_brings_their_collection() {
     let opened = ProcessMessageSubscriptionIntent::Creating;
     assert!(harness.events(opened).is_empty(), "nothing waits yet");
 
-    // The collection is missing still. The listeners are not repeated when it is there.
+    // The collection is missing still. The listeners are repeated when it is there.
     harness.work("b2", r#"{"list":7}"#);
     let (incident, _) = harness.incidents().remove(0);
     let body = harness.key_of_body("task");
@@ -439,7 +435,8 @@ fn listener_before_all_repetitions_brings_their_collection() {
         .set_variables(body, r#"{"list":[1,2]}"#, true)
         .unwrap();
     harness.resolve(incident).unwrap();
-    assert!(harness.activate("b1", 1).is_empty());
+    harness.work("b1", "{}");
+    harness.work("b2", "{}");
     assert_eq!(harness.events(opened).len(), 1);
     for (job, _) in harness.activate("s", 10) {
         harness.complete(job, "{}").unwrap();

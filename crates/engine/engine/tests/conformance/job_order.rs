@@ -193,7 +193,7 @@ fn changes_of_one_command_come_together_or_not_at_all() {
     harness.advance(100);
     assert_eq!(harness.job_state(job), Some(JobState::Activatable));
     let refused = harness.report(job, JobIntent::Update, all).unwrap_err();
-    assert_eq!(refused.rejection_type, RejectionType::InvalidState);
+    assert_eq!(refused.rejection_type, RejectionType::InvalidArgument);
     let (_, job) = harness.activate("work", 1)[0].clone();
     assert_eq!((job.retries, job.priority), (7, 2));
 }

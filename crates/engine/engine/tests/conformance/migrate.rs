@@ -544,7 +544,8 @@ fn converted_task_keeps_its_form_unless_it_is_embedded() {
         let created: Vec<values::UserTask> = values_of(&harness, UserTaskIntent::Created);
         assert_eq!(created[0].external_form_reference, expected);
         assert_eq!(created[0].priority, 50);
-        assert!(harness.events(UserTaskIntent::Assigned).is_empty());
+        let assigned: Vec<values::UserTask> = values_of(&harness, UserTaskIntent::Assigned);
+        assert_eq!(assigned[0].assignee, "");
     }
 }
 

@@ -298,7 +298,7 @@ fn a_job_without_its_secret_waits_for_somebody_to_mend_it() {
 fn only_inputs_of_jobs_have_references_to_secrets() {
     let process = ProcessBuilder::new("p")
         .start()
-        .element("manualTask", "none", "")
+        .element("intermediateThrowEvent", "none", "")
         .input("=camunda.secrets.A", "a")
         .output("=[a, camunda.secrets.A]", "b")
         .service_task("task", "t")

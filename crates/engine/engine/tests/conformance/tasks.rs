@@ -160,7 +160,12 @@ fn tasks_and_events_without_work_complete_at_once() {
             &record.value,
             RecordValue::ProcessInstance(value) if value.element_type() == kind
         )));
-        assert_eq!(harness.variables(instance), ["x=1", "y=2"], "{tag}");
+        let count = if tag.ends_with("Event") { 2 } else { 1 };
+        assert_eq!(
+            harness.variables(instance),
+            ["x=1", "y=2"][..count],
+            "{tag}"
+        );
         harness.work("work", "{}");
         harness.assert_clean();
     }

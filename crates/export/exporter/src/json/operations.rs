@@ -19,6 +19,14 @@ pub(super) fn resource_deletion(object: &mut Object<'_>, value: &ResourceDeletio
     object
         .number("resourceKey", value.resource_key)
         .boolean("deleteHistory", deletes_history)
+        .text(
+            "resourceType",
+            value.resource_type.as_deref().unwrap_or("UNKNOWN"),
+        )
+        .text(
+            "resourceId",
+            value.resource_id.as_deref().unwrap_or_default(),
+        )
         .tenant();
     let batch_type = match value.is_decision {
         Some(true) => "DELETE_DECISION_INSTANCE",

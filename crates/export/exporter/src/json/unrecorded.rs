@@ -40,10 +40,7 @@ pub(super) fn put(object: &mut Object<'_>, value_type: V) {
         | V::ProcessInstanceCreation
         | V::ProcessInstanceModification
         | V::ProcessInstanceMigration => object.number("elementInstanceKey", -1),
-        V::ResourceDeletion => object
-            .number("batchOperationKey", -1)
-            .text("resourceType", "UNKNOWN")
-            .text("resourceId", ""),
+        V::ResourceDeletion => object.number("batchOperationKey", -1),
         V::HistoryDeletion => object
             .text("processId", "")
             .text("decisionDefinitionId", ""),

@@ -54,13 +54,12 @@ impl Change {
     /// The task as the announcement has it.
     pub fn announced(&self, before: &UserTask) -> UserTask {
         let changed_attributes = match self.event {
-            TaskEvent::Assigning => vec![names::ASSIGNEE.to_owned()],
-            TaskEvent::Updating => {
+            TaskEvent::Assigning | TaskEvent::Updating | TaskEvent::Completing => {
                 let mut changed = differences(before, &self.task);
-                add_variables(&mut changed, self.document.as_ref());
+                add_variables(&mut changed, &self.task, self.document.as_ref());
                 changed
             }
-            TaskEvent::Creating | TaskEvent::Completing | TaskEvent::Canceling => Vec::new(),
+            TaskEvent::Creating | TaskEvent::Canceling => Vec::new(),
         };
         UserTask {
             changed_attributes,
@@ -70,21 +69,21 @@ impl Change {
     }
 }
 
-fn add_variables(changed: &mut Vec<String>, document: Option<&VariableDocument>) {
-    let entries = document.map(|document| Document::parse(&document.variables));
-    if entries.is_some_and(|entries| entries.is_ok_and(|entries| !entries.is_empty())) {
+fn add_variables(changed: &mut Vec<String>, task: &UserTask, document: Option<&VariableDocument>) {
+    let variables = document.map_or(&task.variables, |it| &it.variables);
+    if Document::parse(variables).is_ok_and(|it| !it.is_empty()) {
         changed.push(names::VARIABLES.to_owned());
     }
 }
 
 /// Names of the attributes that a pending change and its corrections give another value. The
-/// assignee of a new task comes with a change of its own.
+/// assignee in the model of a new task comes with a change of its own.
 pub(super) fn changed(before: &UserTask, transition: &TaskTransition) -> Vec<String> {
     let mut changed = differences(before, &transition.task);
-    if super::task_event(transition.event()) == TaskEvent::Creating {
+    if transition.has_assignee_of_model {
         changed.retain(|name| name != names::ASSIGNEE);
     }
-    add_variables(&mut changed, transition.document.as_ref());
+    add_variables(&mut changed, &transition.task, transition.document.as_ref());
     changed
 }
 

@@ -25,12 +25,15 @@ pub(super) fn prepare(
     let Some((job_type, retries)) = next(p, instance, before, transition)? else {
         return Ok(None);
     };
-    let task = UserTask {
+    let mut task = UserTask {
         changed_attributes: changes::changed(before, transition),
         variables: String::new(),
         is_changing: false,
         ..transition.task.clone()
     };
+    if task.action.is_empty() && transition.event() == JobListenerEventType::Assigning {
+        "assign".clone_into(&mut task.action);
+    }
     Ok(Some(Job {
         kind: JobKind::TaskListener.into(),
         listener_event_type: transition.event,
@@ -55,7 +58,7 @@ fn next(
     let in_model: Vec<&TaskListener> = of_model(&process, before, event).collect();
     let done = done - transition.before.len();
     if let Some(listener) = in_model.get(done) {
-        let job_type = expressions::name(p, instance.key, "job type", &listener.job_type)?;
+        let job_type = jobs::job_type(p, instance, &listener.job_type)?;
         let retries = expressions::number(p, instance.key, &listener.retries)?;
         return Ok(Some((job_type.to_string(), retries)));
     }

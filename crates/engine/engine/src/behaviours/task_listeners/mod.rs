@@ -20,7 +20,7 @@ use std::sync::Arc;
 use skep_bpmn::model::{ElementKind, TaskEvent, TaskListener};
 use skep_protocol::values::{self, JobListenerEventType, UserTask};
 use skep_protocol::{
-    Command, Key, ProcessInstanceIntent, Rejection, UserTaskIntent, VariableDocumentIntent,
+    Command, Feature, Key, ProcessInstanceIntent, Rejection, UserTaskIntent, VariableDocumentIntent,
 };
 
 pub(crate) use self::changes::{Change, copy};
@@ -55,7 +55,7 @@ pub(crate) fn begin(
     let Some(globals) = listening(p, &before, change.event)? else {
         // Brokers of the first release, which may follow this one, do not know CLAIMING.
         let change = Change {
-            is_claim: false,
+            is_claim: change.is_claim && p.supports(Feature::FullerRecords),
             ..change
         };
         let announced = change.announced(&before);
@@ -63,11 +63,22 @@ pub(crate) fn begin(
             Some(_) => Waiting::Here,
             None => Waiting::Nobody,
         };
-        p.event(key, change.announcement(), announced.clone());
         let document_key = match &change.document {
             Some(_) => p.next_key()?,
             None => Key::NONE,
         };
+        if let Some(document) = change
+            .document
+            .as_ref()
+            .filter(|_| p.supports(Feature::FullerRecords))
+        {
+            p.event(
+                document_key,
+                VariableDocumentIntent::Updating,
+                document.clone(),
+            );
+        }
+        p.event(key, change.announcement(), announced.clone());
         return make(p, announced, change, waiting, document_key);
     };
     let asked = match (p.request, command) {
@@ -180,6 +191,13 @@ fn finish(p: &mut Processing, before: UserTask, transition: TaskTransition) -> R
         task: transition.task,
         document: transition.document,
     };
+    if event == TaskEvent::Creating && !transition.has_assignee_of_model {
+        // An assignee from a listener is part of the creation, and no assignment follows.
+        let key = Key(task.user_task_key);
+        user_tasks::update(p.txn, key, &stored(&task));
+        p.event(key, UserTaskIntent::Created, task);
+        return Ok(());
+    }
     let waiting = match transition.asked {
         Some(asked) => Waiting::Parked(asked),
         None => Waiting::Nobody,
@@ -497,11 +515,17 @@ pub(crate) fn leave_out(p: &mut Processing, terminated: &ElementInstance) -> Res
         return Ok(());
     }
     for instance in instance_tree::all(p, terminated)? {
-        // One that is terminating already has its listeners.
-        if instance.state != ElementState::Terminating
-            && let Some(task) = ending(p, &instance)?
-        {
-            crate::behaviours::jobs::cancel_of(p, &instance)?;
+        let Some(task) = ending(p, &instance)? else {
+            continue;
+        };
+        crate::behaviours::jobs::cancel_of(p, &instance)?;
+        if instance.state == ElementState::Terminating {
+            // It has waited for its listeners, and now ends without its boundary event.
+            incidents::resolve_of(p, instance.key)?;
+            p.instances
+                .change(instance.key, |it| it.interrupted_by = None);
+            canceled(p, task)?;
+        } else {
             cancel_now(p, task)?;
         }
     }

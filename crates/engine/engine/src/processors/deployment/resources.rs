@@ -84,7 +84,21 @@ pub(super) fn check(
         })?;
         check_syntax(&deployment.resources, &parsed)?;
     }
+    if !p.supports(Feature::RelaxedValidation) {
+        for resource in &deployment.resources {
+            if let Some(newer) = skep_bpmn::newer_than_fourth_release(&resource.resource) {
+                return Err(too_new(resource, newer, 5));
+            }
+        }
+    }
     Ok(parsed)
+}
+
+fn too_new(resource: &values::DeploymentResource, newer: &str, level: u32) -> Rejection {
+    Rejection::invalid_state(format!(
+        "Expected to deploy '{}', but it has {newer}, which needs feature level {level}; upgrade all brokers first",
+        quote(&resource.resource_name)
+    ))
 }
 
 /// Refuses models that a broker below feature level 4 could not read. The gateway may be of that
@@ -102,10 +116,7 @@ fn check_syntax(
         if let Some(newer) =
             syntax.or_else(|| skep_bpmn::newer_than_third_release(&resource.resource))
         {
-            return Err(Rejection::invalid_state(format!(
-                "Expected to deploy '{}', but it has {newer}, which needs feature level 4; upgrade all brokers first",
-                quote(&resource.resource_name)
-            )));
+            return Err(too_new(resource, &newer, 4));
         }
     }
     Ok(())
@@ -144,8 +155,11 @@ fn extension(resource_name: &str) -> String {
 }
 
 /// Whether the engine reads such a file itself.
-pub(super) fn is_read(resource_name: &str) -> bool {
-    matches!(&*extension(resource_name), "bpmn" | "xml" | "dmn" | "form")
+pub(super) fn is_read(resource: &values::DeploymentResource) -> bool {
+    match &*extension(&resource.resource_name) {
+        "xml" => !skep_bpmn::is_other_xml(&resource.resource),
+        other => matches!(other, "bpmn" | "dmn" | "form"),
+    }
 }
 
 /// Parses a resource, or returns the problem.
@@ -160,7 +174,7 @@ fn read(
         "form" => FormHead::parse(&resource.resource)
             .map(Content::Form)
             .map_err(|problem| format!("'{name}': {problem}")),
-        "bpmn" | "xml" => read_processes(resource, now, environment),
+        "bpmn" | "xml" if is_read(resource) => read_processes(resource, now, environment),
         _ => ResourceHead::read(resource)
             .map(Content::Plain)
             .map_err(|problem| format!("'{name}': {problem}")),

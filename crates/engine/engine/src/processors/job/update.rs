@@ -33,19 +33,19 @@ pub(super) fn process(p: &mut Processing, command: &Command, value: &values::Job
         return Ok(());
     };
     if let Some(rejection) = not_active(command.key, &before).filter(|_| timeout) {
-        p.reject(command, rejection);
+        p.reject(command, Rejection::invalid_argument(rejection.reason));
         return Ok(());
     }
     let mut after = before.clone();
     let mut events = Vec::new();
+    if retries {
+        after.job.retries = value.retries;
+        events.push((JobIntent::RetriesUpdated, after.job.clone()));
+    }
     if timeout {
         after.job.timeout = value.timeout;
         after.job.deadline = p.now().saturating_add(value.timeout);
         events.push((JobIntent::TimeoutUpdated, after.job.clone()));
-    }
-    if retries {
-        after.job.retries = value.retries;
-        events.push((JobIntent::RetriesUpdated, after.job.clone()));
     }
     if has(job_attributes::PRIORITY) {
         after.job.priority = value.priority;

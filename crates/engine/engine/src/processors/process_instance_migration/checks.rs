@@ -10,6 +10,7 @@ use super::{Checked, Migration, catch_events, joins};
 use crate::definitions::Definition;
 use crate::instances::{ElementInstance, element_type, event_type};
 use crate::processing::{Processing, Result};
+use crate::tables::agents::Agents;
 use crate::tables::{event_triggers, message_start_events};
 
 /// The problem of an element instance: the text after [`lead`] and "but".
@@ -102,8 +103,23 @@ pub(super) fn instance(
     migration: &Migration,
 ) -> Result<Checked<()>> {
     let mut possible = element(instance, migration);
+    if instance.has_agents {
+        for agent in Agents(root.key).all(p.txn)? {
+            possible =
+                possible.and_then(|()| same_agent(&root.process, &agent.element_id, migration));
+        }
+    }
     if possible.is_ok() {
         possible = idle(p, instance, migration)?;
+        // A plan that does not fit the waiting tokens never will, so a retry is useless.
+        if let Err(reason) = &possible
+            && reason != joins::CONCURRENT
+        {
+            return Ok(Err(Rejection::invalid_argument(format!(
+                "{} but {reason}",
+                lead(root)
+            ))));
+        }
     }
     if possible.is_ok()
         && let Some(after) = migration.become_of(instance)
@@ -248,6 +264,18 @@ fn same_flow_scope(
     ))
 }
 
+/// An agent instance must not lose its definition.
+fn same_agent(source: &Process, id: &str, migration: &Migration) -> Possible {
+    let type_in = |process: &Process, id| process.element_by_id(id)?.job()?.agent_type.clone();
+    let target = type_in(&migration.target, migration.mapped(id).unwrap_or(id));
+    match type_in(source, id) {
+        Some(was) if target.as_ref() != Some(&was) => Err(format!(
+            "the element with id '{id}' has an agent of type '{was}', and its target has none. Map it to an element with the same 'agentDefinition'."
+        )),
+        _ => Ok(()),
+    }
+}
+
 fn same_loop(instance: &ElementInstance, target: &Element) -> Possible {
     let is_sequential = |element: &Element| {
         let model = element.multi_instance.as_ref();
@@ -274,8 +302,5 @@ fn idle(p: &Processing, instance: &ElementInstance, migration: &Migration) -> Re
             _ => joins::check(p, migration, instance),
         };
     }
-    Ok(Err(
-        "a concurrent command was executed on the process instance. Please retry the migration."
-            .to_owned(),
-    ))
+    Ok(Err(joins::CONCURRENT.to_owned()))
 }

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use skep_bpmn::model::Element;
+use skep_protocol::{Feature, ProcessInstanceIntent};
 
 use super::Migration;
 use super::checks::Possible;
@@ -14,7 +15,7 @@ use crate::instances::{ElementInstance, element_type};
 use crate::processing::{Processing, Result};
 use crate::tables::taken_sequence_flows::{self as taken, TakenFlow};
 
-const CONCURRENT: &str =
+pub(super) const CONCURRENT: &str =
     "a concurrent command was executed on the process instance. Please retry the migration.";
 
 /// Checks that all tokens in a scope wait at gateways, and can wait in the target.
@@ -138,7 +139,16 @@ pub(super) fn migrate(
             flow: goal(migration, &flow.flow).to_owned(),
             taken: flow.taken,
         };
-        if moved.flow != flow.flow
+        let is_recorded = p.supports(Feature::FullerRecords);
+        if is_recorded && let Some(left) = before.process.flow_by_id(&flow.flow) {
+            let key = p.next_key()?;
+            p.event(
+                key,
+                ProcessInstanceIntent::SequenceFlowDeleted,
+                before.flow_value(left),
+            );
+        }
+        if (is_recorded || moved.flow != flow.flow)
             && let Some(taken) = migration.target.flow_by_id(&moved.flow)
         {
             lifecycle::flow_taken(p, instance, taken)?;

@@ -58,10 +58,11 @@ fn migrate_timers(
     migration: &Migration,
     instance: &ElementInstance,
 ) -> Result<()> {
+    let successor = |id: &str| successor(migration, instance, id, EventType::Timer);
+    // First, since a migrated timer may get the id of one that ends.
+    timer_behaviour::cancel_where(p, instance.key, &|id| successor(id).is_none())?;
     for (key, timer) in timers::of_owner(p.txn, instance.key)? {
-        let old = &timer.target_element_id;
-        let Some(id) = successor(migration, instance, old, EventType::Timer) else {
-            timer_behaviour::cancel_where(p, instance.key, &|id| id == old)?;
+        let Some(id) = successor(&timer.target_element_id) else {
             continue;
         };
         let mut moved = timer.clone();

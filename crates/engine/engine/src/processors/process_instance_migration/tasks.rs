@@ -1,7 +1,7 @@
 //! Turns user tasks that are jobs into tasks that the engine manages, if the target has such a task.
 
 use skep_bpmn::model::{ElementKind, UserTask, UserTaskImplementation};
-use skep_protocol::Rejection;
+use skep_protocol::{Key, Rejection, UserTaskIntent, values};
 
 use super::{Checked, Migration};
 use crate::behaviours::incidents::Stop;
@@ -62,6 +62,21 @@ pub(super) fn convert(
     properties: &Properties,
 ) -> Result<()> {
     let (_, target) = converted(before, after).expect("only such a task has prepared properties");
-    job_behaviour::cancel_for_user_task(p, before)?;
-    user_tasks::create(p, after, target, properties.clone())
+    let mut task = user_tasks::new_task(p, after, target, properties.clone())?;
+    let key = Key(task.user_task_key);
+    crate::tables::user_tasks::create(p.txn, key, &task);
+    // The task is not new to its users, so no listeners run.
+    p.event(key, UserTaskIntent::Creating, task.clone());
+    p.event(
+        key,
+        UserTaskIntent::Created,
+        values::UserTask {
+            assignee: String::new(),
+            ..task.clone()
+        },
+    );
+    task.changed_attributes = vec![values::task_attributes::ASSIGNEE.to_owned()];
+    p.event(key, UserTaskIntent::Assigning, task.clone());
+    p.event(key, UserTaskIntent::Assigned, task);
+    job_behaviour::cancel_for_user_task(p, before)
 }

@@ -74,7 +74,7 @@ struct Scopes<'a> {
 pub(super) fn plan(
     root: &ElementInstance,
     instances: &[ElementInstance],
-    instructions: &[values::ActivateInstruction],
+    modification: &values::ProcessInstanceModification,
 ) -> Possible<Plan> {
     let mut scopes = Scopes {
         by_element: BTreeMap::new(),
@@ -92,8 +92,21 @@ pub(super) fn plan(
             of_element.push(instance);
         }
     }
+    // A token that moves within an inner instance keeps the variables of that instance.
+    let left = modification
+        .terminate_instructions
+        .iter()
+        .filter_map(|it| scopes.by_key.get(&Key(it.element_instance_key)));
+    let left: BTreeSet<Key> = left.map(|it| it.flow_scope_key).collect();
+    if let [key] = Vec::from_iter(left)[..]
+        && let Some(&inner) = scopes.by_key.get(&key)
+        && ad_hoc::is_inner(inner)
+        && is_usable(inner)
+    {
+        scopes.by_element.insert(inner.element, vec![inner]);
+    }
     let mut plan = Plan::default();
-    for instruction in instructions {
+    for instruction in &modification.activate_instructions {
         let element = root.process.element_by_id(&instruction.element_id);
         let element = element.expect("the elements of instructions were found to exist");
         let activation = activation(root, &scopes, instruction, element)?;

@@ -2,10 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use skep_protocol::{Key, values};
+use skep_protocol::{Key, ProcessInstanceIntent, values};
 
 use super::{Possible, activation};
+use crate::behaviours::{conditions, lifecycle, task_listeners};
 use crate::instances::ElementInstance;
+use crate::limits;
+use crate::processing::{Processing, Result};
+use crate::tables::element_instances::ElementState;
 
 /// The outermost element instances to terminate; those inside them end as well.
 pub(super) fn plan(
@@ -56,6 +60,47 @@ pub(super) fn plan(
         .filter(|key| !is_inside(key))
         .copied()
         .collect())
+}
+
+/// Terminates the `outermost` element instances of the plan, and before them the `named` ones.
+pub(super) fn execute(p: &mut Processing, named: &[Key], outermost: &[Key]) -> Result<()> {
+    for &key in outermost {
+        let instance = p.existing_instance(key)?;
+        task_listeners::leave_out(p, &instance)?;
+        // The variables of the modification may have made a condition true.
+        conditions::close_where(p, &instance, &|_| true)?;
+    }
+    // Any others end with their scope, and so do all if a termination is already under way.
+    let mut count = limits::TERMINATING_CHILDREN_MAX;
+    for &key in outermost {
+        if p.existing_instance(key)?.state == ElementState::Terminating {
+            count = 0;
+        }
+    }
+    for mut key in named.iter().copied().take(count) {
+        while !outermost.contains(&key)
+            && let Some(instance) = p.instance(key)?
+            && instance.children == 0
+            && p.existing_instance(instance.flow_scope_key)?
+                .admits(instance.element)
+            && instance.state != ElementState::Terminating
+            && !instance.called_process_instance_key.is_some()
+        {
+            assert!(
+                !lifecycle::terminating(p, &instance)?,
+                "listeners were left out"
+            );
+            lifecycle::end(p, &instance, ProcessInstanceIntent::ElementTerminated)?;
+            key = instance.flow_scope_key;
+        }
+    }
+    for &key in outermost {
+        let instance = p.existing_instance(key)?;
+        if instance.state != ElementState::Terminating {
+            lifecycle::schedule_termination(p, &instance);
+        }
+    }
+    Ok(())
 }
 
 fn has_ancestor_in(

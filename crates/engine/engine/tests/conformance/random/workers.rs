@@ -117,6 +117,7 @@ fn check_secrets(job: &values::Job) {
 pub fn work(harness: &mut Harness, worker: Worker, report: Report, n: i64) {
     for (key, job) in hand_out(harness, worker, 1) {
         let is_task_listener = job.kind() == JobKind::TaskListener;
+        let is_listener = is_task_listener || job.kind() == values::JobKind::ExecutionListener;
         let mut value = values::Job {
             lease_token: job.lease_token,
             ..values::Job::default()
@@ -143,8 +144,8 @@ pub fn work(harness: &mut Harness, worker: Worker, report: Report, n: i64) {
             }
         };
         let answer = harness.report(key, intent, value);
-        // The listener of a user task cannot throw errors.
-        if intent != JobIntent::ThrowError || !is_task_listener {
+        // A listener cannot throw errors.
+        if intent != JobIntent::ThrowError || !is_listener {
             answer.unwrap();
         }
     }

@@ -110,6 +110,8 @@ fn deployed() -> Vec<(Intent, RecordValue)> {
         version_tag: text("v1"),
     };
     let deletion = ResourceDeletion {
+        resource_type: None,
+        resource_id: None,
         resource_key: 5,
         is_distributed: true,
         can_drain: true,
