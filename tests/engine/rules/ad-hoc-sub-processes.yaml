@@ -256,7 +256,7 @@
   steps: [*both, {variables: {p: {plan: [hike, swim], album: [1, 2]}}}]
 
 - rule: Each run of an event sub-process contributes an output, and the active elements continue.
-  model: &garage4 |
+  model: &garage |
     start -> repair -> bill
     repair: adHocSubProcess adHoc.activeElementsCollection==todo adHoc.outputCollection=costs adHoc.outputElement==cost
       weld
@@ -264,7 +264,7 @@
       extra: eventSubProcess
         asked: start message=extra key='="k"' nonInterrupting
   steps:
-    - &welding4 {create: p, variables: {todo: [weld]}}
+    - &welding {create: p, variables: {todo: [weld]}}
     - {publish: extra, variables: {cost: 5}}
     - {publish: extra, variables: {cost: 7}}
     - {complete: weld, variables: {cost: 90}}
@@ -272,13 +272,13 @@
     - active: [p, bill]
 
 - rule: An event sub-process completes a sub-process that has no active elements and no condition.
-  model: *garage4
+  model: *garage
   steps: [{create: p, variables: {todo: []}}, {publish: extra}, {active: [p, bill]}]
 
 - rule: An output collection that is no list is an incident of the inner instance, until it is replaced.
-  model: *garage4
+  model: *garage
   steps:
-    - *welding4
+    - *welding
     - {set: repair, variables: {costs: null}}
     - {complete: weld, variables: {cost: 90}}
     - incidents: [repair#innerInstance EXTRACT_VALUE_ERROR]
@@ -287,7 +287,7 @@
     - variables: {p: {todo: [weld], costs: [1, 90]}}
 
 - rule: A worker gets a new job after an event sub-process, with its output.
-  model: &foreman4 |
+  model: &foreman |
     start -> repair -> bill
     repair: adHocSubProcess job=plan header:bay=2 in:hours==0 adHoc.outputCollection=costs adHoc.outputElement==cost
       weld
@@ -302,69 +302,80 @@
     - {activate: plan, answer: {jobs: [{kind: AD_HOC_SUB_PROCESS, customHeaders: {bay: '2'}, variables: {costs: [5]}}]}}
 
 - rule: A worker's error ends the active elements, and discards the outputs.
-  model: *foreman4
+  model: *foreman
   steps:
     - create: p
-    - &three4 {complete: plan,
-        result: {type: adHocSubProcess, activateElements: [&weld4 {elementId: weld}, *weld4, *weld4]}}
-    - &welded4 {complete: weld, variables: {cost: 90}}
+    - &three {complete: plan,
+        result: {type: adHocSubProcess, activateElements: [&weld {elementId: weld}, *weld, *weld]}}
+    - &welded {complete: weld, variables: {cost: 90}}
     - {throw: plan, errorCode: rust}
     - order: [weld TERMINATED, repair TERMINATED, hopeless COMPLETED, p COMPLETED]
     - variables: {p: {}}
 
 - rule: A worker cannot both activate elements and complete the sub-process.
-  model: *foreman4
+  model: *foreman
   steps:
     - create: p
     - {complete: plan, status: 400,
-        result: {type: adHocSubProcess, isCompletionConditionFulfilled: true, activateElements: [*weld4]}}
+        result: {type: adHocSubProcess, isCompletionConditionFulfilled: true, activateElements: [*weld]}}
     - jobs: [plan]
 
 - rule: The variables of an activation stay in its inner instance, and new results reach the instance.
-  model: *foreman4
+  model: *foreman
   steps:
     - create: p
     - {complete: plan, result: {type: adHocSubProcess, activateElements: [
         {elementId: paint, variables: {part: {colour: red}, cost: 3}}, {elementId: weld, variables: {part: door}}]}}
     - complete: paint
     - {complete: weld, variables: {part: hinge, seams: 2}}
-    - {complete: plan, result: &done4 {type: adHocSubProcess, isCompletionConditionFulfilled: true}}
+    - {complete: plan, result: &done {type: adHocSubProcess, isCompletionConditionFulfilled: true}}
     - variables: {p: {colour: red, seams: 2, costs: [3, null]}}
 
 - rule: A worker can reset the output collection between its rounds.
-  model: *foreman4
+  model: *foreman
   steps:
     - create: p
-    - *three4
-    - *welded4
+    - *three
+    - *welded
     - {complete: plan, variables: {costs: [], hours: 2, round: 2}}
     - {complete: weld, variables: {cost: 10}}
     - {activate: plan, answer: {jobs: [{variables: {costs: [10], hours: 2}}]}}
     - variables: {p: {round: 2}}
 
 - rule: A worker's result that equals an input of the sub-process reaches the instance.
-  model: *foreman4
+  model: *foreman
   steps:
     - create: p
-    - {complete: plan, variables: {hours: 0}, result: *done4}
+    - {complete: plan, variables: {hours: 0}, result: *done}
     - variables: {p: {hours: 0, costs: []}}
 
-- rule: An element's result that equals an input of the sub-process reaches the instance.
-  model: *foreman4
-  steps: [{create: p}, *three4, {complete: weld, variables: {hours: 0}}, {variables: {p: {hours: 0}}}]
+- rule: An element's result that equals an input of the sub-process stays in the sub-process.
+  differs: Zeebe 8.10 passes it on to the instance, and 8.11 does not. Skep treats it like any other value.
+  model: *foreman
+  steps: [{create: p}, *three, {complete: weld, variables: {hours: 0}}, {variables: {p: {}}}]
 
-- rule: A worker's wish to cancel has no effect without an activation or a completion.
-  model: *foreman4
+- rule: A worker's wish to cancel takes effect even without an activation or a completion.
+  differs: Zeebe ignores it then (source only). Skep does what the worker asks.
+  model: *foreman
   steps:
     - create: p
-    - *three4
-    - *welded4
+    - *three
+    - *welded
     - {complete: plan, result: {type: adHocSubProcess, isCancelRemainingInstances: true}}
-    - jobs: [weld, weld]
+    - jobs: []
 
-- rule: After a worker's completion, the next element that ends cancels the others.
-  model: *foreman4
-  steps: [{create: p}, *three4, *welded4, {complete: plan, result: *done4}, *welded4, {jobs: [bill]}]
+- rule: After a worker's completion without cancelling, the sub-process waits for all its elements.
+  differs: Zeebe cancels the others when the next one ends (source only). Skep does what the worker asks.
+  model: *foreman
+  steps:
+    - create: p
+    - *three
+    - *welded
+    - {complete: plan, result: *done}
+    - *welded
+    - jobs: [weld]
+    - *welded
+    - jobs: [bill]
 
 - rule: Outputs of the sub-process keep back neither its output collection nor its worker's variables.
   model: |
@@ -373,9 +384,9 @@
       weld
   steps:
     - create: p
-    - *three4
-    - *welded4
-    - {complete: plan, variables: {note: ok}, result: {<<: *done4, isCancelRemainingInstances: true}}
+    - *three
+    - *welded
+    - {complete: plan, variables: {note: ok}, result: {<<: *done, isCancelRemainingInstances: true}}
     - variables: {p: {costs: [90], total: 90, note: ok}}
 
 - rule: An input can fill the output collection, and an output can replace it.
@@ -384,7 +395,7 @@
     repair: adHocSubProcess in:costs==[5] out:costs==sum(costs)
       <zeebe:adHoc activeElementsCollection="=todo" outputCollection="costs" outputElement="=cost"/>
       weld
-  steps: [*welding4, *welded4, {variables: {p: {todo: [weld], costs: 95}}}]
+  steps: [*welding, *welded, {variables: {p: {todo: [weld], costs: 95}}}]
 
 - rule: The completion condition sees the new output, but not the variables of the inner instance.
   model: |
@@ -392,19 +403,20 @@
     repair: adHocSubProcess completionCondition='=cost != null or sum(costs) > 100'
       <zeebe:adHoc activeElementsCollection="=todo" outputCollection="costs" outputElement="=cost"/>
       weld
-  steps: [{create: p, variables: {todo: [weld, weld, weld]}}, *welded4, {jobs: [weld, weld]}, *welded4, {jobs: [bill]}]
+  steps: [{create: p, variables: {todo: [weld, weld, weld]}}, *welded, {jobs: [weld, weld]}, *welded, {jobs: [bill]}]
 
-- rule: The output collection of a multi-instance ad-hoc sub-process can be the output element of the loop.
+- rule: The output collection of a multi-instance ad-hoc sub-process is local, and can be the loop's output element.
+  differs: Zeebe also writes it to the instance (source only), where the iterations overwrite each other.
   model: |
     start -> repair
     repair: adHocSubProcess each==[1,2] collect==costs into=all
       <zeebe:adHoc activeElementsCollection="=todo" outputCollection="costs" outputElement="=cost"/>
       weld
   steps:
-    - *welding4
-    - *welded4
+    - *welding
+    - *welded
     - {complete: weld, variables: {cost: 10}}
-    - variables: {p: {todo: [weld], costs: [10], all: [[90], [10]]}}
+    - variables: {p: {todo: [weld], all: [[90], [10]]}}
 
 - rule: Gateways, events and sub-processes without an incoming flow can be activated.
   model: |

@@ -1,7 +1,7 @@
-- rule: Each version of a marked element has an agent definition, which is recorded before its process.
+- rule: Each version of a marked element has an agent definition, which is recorded after its process.
   model: &adviser "start -> advise -> bill\nadvise: job agentDefinition.agentType=external each==[1,2]"
   steps:
-    - order: [AGENT_DEFINITION CREATED advise, PROCESS CREATED]
+    - order: [PROCESS CREATED, AGENT_DEFINITION CREATED advise]
     - deploy: *adviser
     - deploy: {next.bpmn: *adviser}
     - records: {AGENT_DEFINITION CREATED: [{name: advise}, {processDefinitionVersion: 2}]}

@@ -146,10 +146,15 @@
     - clock: 2h
     - incidents: [bake IO_MAPPING_ERROR]
 
-- rule: The termination of a sub-process's content has an event of its batch.
+- rule: The termination of a sub-process's content has no event of its batch.
+  differs: Zeebe writes PROCESS_INSTANCE_BATCH TERMINATED. Skep lacks this record.
   model: |
     start -> stay
     stay: subProcess
       start2 -> sleep
     alarm: boundary on=stay duration=PT8H
-  steps: [{create: p}, {clock: 8h}, {order: [stay TERMINATING, PROCESS_INSTANCE_BATCH TERMINATED, sleep TERMINATING]}]
+  steps:
+    - create: p
+    - clock: 8h
+    - order: [stay TERMINATING, sleep TERMINATING]
+    - count: {PROCESS_INSTANCE_BATCH TERMINATED: 0}

@@ -74,12 +74,13 @@
     - complete: assess
     - {create: q, businessId: c1}
 
-- rule: The same business id is not assigned twice.
+- rule: Assigning the same business id again succeeds.
+  differs: Zeebe answers 409. Success makes a retry safe.
   model: *claim
   steps:
     - create: p
     - {post: *assign, businessId: c1}
-    - {post: *assign, businessId: c1, status: 409}
+    - {post: *assign, businessId: c1, status: 204}
 
 - rule: A completing instance gets no business id.
   model: *called

@@ -78,7 +78,8 @@
     - create: p
     - variables: {garage: {a: 1, bike: 7, loopCounter: 1}}
 
-- rule: Without propagation, a call activity without inputs passes not even its item.
+- rule: Without propagation, a call activity without inputs still passes its item and loop counter.
+  differs: Zeebe passes nothing (source only). The called instance would not know its item.
   model: |
     p: process
       start -> send
@@ -87,7 +88,7 @@
       start2 -> mend
   steps:
     - create: p
-    - variables: {garage: {}}
+    - variables: {garage: {bike: 7, loopCounter: 1}}
 
 - rule: A failed input delays the call, and a call activity with a failed output can be cancelled.
   model: |
@@ -222,6 +223,6 @@
     - {create: p, businessId: tender-9}
     - records:
         price-sign TAKEN: {rootProcessInstanceKey: $element:p}
-        quote ACTIVATED: &rooted4 {rootProcessInstanceKey: $element:p, businessId: tender-9}
-        USER_TASK CREATED: *rooted4
-        DECISION_EVALUATION EVALUATED: *rooted4
+        quote ACTIVATED: &rooted {rootProcessInstanceKey: $element:p, businessId: tender-9}
+        USER_TASK CREATED: *rooted
+        DECISION_EVALUATION EVALUATED: *rooted

@@ -44,6 +44,7 @@
     - {cancel: p, status: 404}
 
 - rule: An instance whose cancellation waits for a listener cannot be cancelled again.
+  differs: Zeebe's code for 8.10 answers 404, and that for 8.11 answers 409. The instance still exists.
   model: "start -> sign\nsign: user taskListener:canceling=notify"
   steps:
     - create: p

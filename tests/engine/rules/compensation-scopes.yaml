@@ -1,4 +1,5 @@
-- rule: The activities of a completed event sub-process are not compensated from outside it.
+- rule: The activities of a completed event sub-process are compensated from outside it.
+  differs: Zeebe skips them (source only). Skep leaves no completed work uncompensated.
   model: |
     start -> play -> abort
     abort: end compensate
@@ -12,6 +13,8 @@
     - signal: rain
     - complete: tent
     - complete: play
+    - active: [p, abort, undoTent]
+    - complete: undoTent
     - active: []
 
 - rule: A sub-process that ends by a terminate event or an event sub-process is still compensated.
@@ -52,7 +55,9 @@
     - {throw: undoBand, errorCode: refused}
     - active: [p, onRefusal, sue]
 
-- rule: A handler's result reaches the process even if a completed sub-process had a local variable of that name.
+- rule: A handler's result stays in its copy of a completed sub-process's local variable of that name.
+  differs: Zeebe has no copy, so the process gets the result (source only). As in BPMN, a handler sees and writes the
+    snapshot of its scope.
   model: |
     start -> music -> abort
     abort: end compensate
@@ -64,7 +69,7 @@
     - {create: p, variables: {fee: 1}}
     - complete: band
     - {complete: undoBand, variables: {fee: 0}}
-    - variables: {p: {fee: 0}}
+    - variables: {p: {fee: 1}, undoBand: {fee: 0}}
 
 - rule: The activities of an ad-hoc sub-process are compensated only after it has completed.
   model: |

@@ -251,8 +251,9 @@
     - {post: conditionals/evaluation, variables: {degrees: -1}}
     - count: {cold COMPLETED: 0, icy COMPLETED: 1}
 
-- rule: Of two interrupting boundary conditions that are true from the beginning, the last in the document wins.
-  model: &both5 |
+- rule: Of two interrupting boundary conditions that are true from the beginning, the first in the document wins.
+  differs: In Zeebe the last wins. Skep keeps to document order; a change would reroute running instances.
+  model: &both |
     start -> pump
     high: boundary on=pump condition==level>5
     full: boundary on=pump condition==level>8
@@ -260,15 +261,16 @@
     full -> vent
   steps:
     - {create: p, variables: {level: 9}}
-    - jobs: [vent]
+    - jobs: [slow]
 
 - rule: The losing one of two interrupting boundary conditions leaves a rejected trigger.
-  model: *both5
+  model: *both
   steps:
     - {create: p, variables: {level: 9}}
     - records: {'!CONDITIONAL_SUBSCRIPTION TRIGGER': [{rejectionType: INVALID_STATE, scopeKey: $element:pump}]}
 
-- rule: Non-interrupting boundary conditions trigger in reverse document order.
+- rule: Non-interrupting boundary conditions trigger in document order.
+  differs: Zeebe reverses the order. Skep keeps to document order; a change would reroute running instances.
   model: |
     start -> pump
     high: boundary on=pump condition==level>5 nonInterrupting
@@ -277,10 +279,10 @@
     full -> end2
   steps:
     - {create: p, variables: {level: 9}}
-    - order: [pump ACTIVATED, full COMPLETED, high COMPLETED, end2 COMPLETED, end1 COMPLETED]
+    - order: [pump ACTIVATED, high COMPLETED, full COMPLETED, end1 COMPLETED, end2 COMPLETED]
 
 - rule: Conditional event sub-processes trigger in document order, and begin after the first task is activated.
-  model: &watch5 |
+  model: &watch |
     start -> pump
     onHigh: eventSubProcess
       high: start condition==level>5 nonInterrupting
@@ -296,7 +298,7 @@
     - count: {high COMPLETED: 2, full COMPLETED: 2, CONDITIONAL_SUBSCRIPTION DELETED: 2}
 
 - rule: Each condition is evaluated before the next one is subscribed.
-  model: *watch5
+  model: *watch
   steps:
     - {create: p, variables: {level: 9}}
     - order: [CONDITIONAL_SUBSCRIPTION CREATED high, '>CONDITIONAL_SUBSCRIPTION TRIGGER high',
@@ -318,8 +320,9 @@
     - complete: pump
     - count: {'>CONDITIONAL_SUBSCRIPTION TRIGGER': 0, INCIDENT *: 0, CONDITIONAL_SUBSCRIPTION DELETED: 3}
 
-- rule: A change triggers the catch events of outer scopes first, even if they began to wait later.
-  model: &basins5 |
+- rule: A change triggers catch events in the order in which they began to wait, whatever their scopes.
+  differs: Zeebe triggers those of outer scopes first (source only). A change would reorder running instances.
+  model: &basins |
     start -> basins
     start -> check -> outer
     outer: catch condition==level>5
@@ -331,10 +334,10 @@
     - complete: check
     - {set: p, variables: {level: 6}}
     - records:
-        CONDITIONAL_SUBSCRIPTION TRIGGERED: [{catchEventId: outer}, {catchEventId: inner}, {catchEventId: inner}]
+        CONDITIONAL_SUBSCRIPTION TRIGGERED: [{catchEventId: inner}, {catchEventId: inner}, {catchEventId: outer}]
 
 - rule: A local change in a sub-process triggers only its own catch event.
-  model: *basins5
+  model: *basins
   steps:
     - create: p
     - complete: check

@@ -210,7 +210,8 @@
         c -> end
       status: 200
 
-- rule: The names of link catch events are unique across scopes.
+- rule: Link catch events in different scopes may have the same name.
+  differs: Zeebe refuses the model. Models that released versions accept stay accepted.
   steps:
     - deploy: |
         start -> a
@@ -220,7 +221,7 @@
         c: subProcess
           start3
           d: catch link=l
-      status: 400
+      status: 200
 
 - rule: A loop of activities needs an element that waits.
   steps:
@@ -267,18 +268,19 @@
           b
       status: 200
 
-- rule: Scripts and decisions do not count as waiting in a loop.
+- rule: A loop with a script or a decision is accepted, although nothing in it waits.
+  differs: Zeebe refuses the model. Models that released versions accept stay accepted.
   steps:
     - deploy: |
         start -> a -> b -> a
         b: task
         a: scriptTask script.expression==1 script.resultVariable=x
-      status: 400
+      status: 200
     - deploy: |
         start -> a -> b -> a
         b: task
         a: businessRuleTask calledDecision.decisionId=d calledDecision.resultVariable=x
-      status: 400
+      status: 200
 
 - rule: Link events do not count as waiting in a loop.
   steps:
@@ -329,10 +331,30 @@
   steps:
     - {deploy: "start -> a\na: user priorityDefinition.priority=' '", status: 400}
 
-- rule: An event without a job does not have two task definitions either.
+- rule: An event without a job may have two task definitions.
+  differs: Zeebe refuses the model. Models that released versions accept stay accepted.
   steps:
-    - {deploy: "start -> a\na: end job=x\n  <zeebe:taskDefinition type='y'/>", status: 400}
+    - {deploy: "start -> a\na: end job=x\n  <zeebe:taskDefinition type='y'/>", status: 200}
 
-- rule: An ad-hoc sub-process has its settings once.
+- rule: An ad-hoc sub-process may have its settings twice.
+  differs: Zeebe refuses the model. Models that released versions accept stay accepted.
   steps:
-    - {deploy: "start -> a\na: adHocSubProcess adHoc.\n  b\n  <zeebe:adHoc/>", status: 400}
+    - {deploy: "start -> a\na: adHocSubProcess adHoc.\n  b\n  <zeebe:adHoc/>", status: 200}
+
+- rule: A send task that would publish its message without a job is refused.
+  differs: Zeebe accepts the model, and raises an incident at the task. Skep shows the fault before an instance runs.
+  steps:
+    - deploy: "start -> a\na: sendTask message=sent publishMessage.correlationKey==id"
+      status: 400
+      answer: ~taskDefinition
+
+- rule: A model may have its children in another order than the XSD demands, and unknown attributes in its diagram.
+  differs: Zeebe refuses the model. Models that released versions accept stay accepted.
+  model: |
+    <definitions xmlns="http://www.omg.org/spec/BPMN/20100524/MODEL" targetNamespace="urn:rules">
+      <process id="p" isExecutable="true"><startEvent id="start"/><documentation>Late.</documentation></process>
+      <BPMNDiagram xmlns="http://www.omg.org/spec/BPMN/20100524/DI"><BPMNPlane tint="red"/></BPMNDiagram>
+    </definitions>
+  steps:
+    - create: p
+    - count: {p COMPLETED: 1}

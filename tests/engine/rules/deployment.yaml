@@ -14,10 +14,11 @@
         DECISION_REQUIREMENTS CREATED fees: {decisionRequirementsVersion: 1, namespace: "urn:rules"}
         DEPLOYMENT CREATED: {processesMetadata: [{processDefinitionKey: $definition:p}]}
 
-- rule: A checksum is the MD5 hash of its resource.
+- rule: A checksum is the first 16 bytes of the BLAKE3 hash of its resource.
+  differs: Zeebe uses MD5. Skep lacks that checksum.
   model: {note.txt: abc}
   steps:
-    - records: {RESOURCE CREATED: {checksum: kAFQmDzST7DWlj99KOF/cg==}}
+    - records: {RESOURCE CREATED: {checksum: ZDezrDhGUTP/tjt1JzqNtQ==}}
 
 - rule: An unchanged deployment creates nothing, and reports the existing versions.
   model: *project
@@ -138,28 +139,34 @@
     - {deploy: {a.rpa: "{"}, status: 400}
     - count: {PROCESS CREATED: 0, DEPLOYMENT CREATED: 0}
 
-- rule: What a model binds to its deployment by a constant id must be part of it.
+- rule: A deployment may lack what a model binds to it, which is an incident when it is needed.
+  differs: Zeebe refuses the deployment if the id is constant. Models that released versions accept stay accepted.
   steps:
     - deploy: "start -> a\na: callActivity calls==name calledElement.bindingType=deployment"
-    - {deploy: "start -> a\na: callActivity calls=fine calledElement.bindingType=deployment", status: 400}
-    - {deploy: "start -> a\na: user formDefinition.formId=card formDefinition.bindingType=deployment", status: 400}
+    - deploy: "start -> a\na: callActivity calls=fine calledElement.bindingType=deployment"
+    - create: p
+    - deploy: "start -> a\na: user formDefinition.formId=card formDefinition.bindingType=deployment"
+    - create: p
     - deploy: |
         start -> a
         a: businessRuleTask
           <zeebe:calledDecision decisionId="fee" resultVariable="fee" bindingType="deployment"/>
-      status: 400
+    - create: p
+    - incidents: [a CALLED_ELEMENT_ERROR, a FORM_NOT_FOUND, a CALLED_DECISION_ERROR]
 
-- rule: The event of a deployment lists no resources.
+- rule: The event of a deployment lists its resources without their content.
+  differs: Zeebe's list is empty. Only the records differ.
   model: start
   steps:
-    - records: {DEPLOYMENT CREATED: {resources: []}}
+    - records: {DEPLOYMENT CREATED: {resources: [{resourceName: model.bpmn, resource: ''}]}}
 
-- rule: An unchanged deployment is recorded on every partition.
+- rule: An unchanged deployment is recorded on one partition only.
+  differs: Zeebe records it on every partition. The others have nothing to change.
   settings: {ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT: 3}
   model: start
   steps:
     - deploy: start
-    - count: {DEPLOYMENT CREATED: 6}
+    - count: {DEPLOYMENT CREATED: 4}
 
 - rule: A decision needs a name.
   steps:
@@ -176,17 +183,22 @@
     - {get: resources/$resource:notes.txt/content/binary, answer: Mind the step.}
     - {get: "resources/$deployment:", status: 404}
 
-- rule: A resource or form that is linked by deployment must be part of it.
-  model: &parts6 {arm.rpa: &arm6 '{"id": "lift"}', card.form: &card6 '{"id": "card", "components": []}'}
+- rule: A deployment may lack a resource or form that is linked by deployment, which is an incident of the task.
+  differs: Zeebe refuses the deployment. Models that released versions accept stay accepted.
+  model: &parts {arm.rpa: &arm '{"id": "lift"}', card.form: &card6 '{"id": "card", "components": []}'}
   steps:
     - deploy:
-        arm.rpa: *arm6
-        p.bpmn: &links6 "start -> load\nload: job\n  <zeebe:linkedResources><zeebe:linkedResource resourceId='lift'
+        arm.rpa: *arm
+        p.bpmn: &links "start -> load\nload: job\n  <zeebe:linkedResources><zeebe:linkedResource resourceId='lift'
           bindingType='deployment' resourceType='RPA' linkName='a'/><zeebe:linkedResource resourceId='card'
           bindingType='deployment' resourceType='form' linkName='b'/></zeebe:linkedResources>"
-      status: 400
-    - {deploy: {card.form: *card6, p.bpmn: *links6}, status: 400}
-    - deploy: {<<: *parts6, p.bpmn: *links6}
+    - create: p
+    - deploy: {card.form: *card6, p.bpmn: *links}
+    - create: p
+    - incidents: [load FORM_NOT_FOUND, load RESOURCE_NOT_FOUND]
+    - deploy: {<<: *parts, p.bpmn: *links}
+    - create: p
+    - jobs: [load]
 
 - rule: A linked resource needs no link name.
   model: "start -> load\nload: job\n  <zeebe:linkedResources><zeebe:linkedResource resourceId='lift'

@@ -251,9 +251,10 @@
     - {throw: pick, errorCode: stock}
     - active: [p, refund]
 
-- rule: The job record of an uncaught error has a marker instead of its element id.
+- rule: The job record of an uncaught error keeps its element id.
+  differs: Zeebe replaces it with NO_CATCH_EVENT_FOUND (source only). The id shows where the error was thrown.
   model: *bare
   steps:
     - create: p
     - {throw: weld, errorCode: rust}
-    - records: {JOB ERROR_THROWN: {elementId: NO_CATCH_EVENT_FOUND}}
+    - records: {JOB ERROR_THROWN: {elementId: weld}}

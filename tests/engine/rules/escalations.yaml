@@ -158,11 +158,12 @@
     - records:
         ESCALATION ESCALATED: {processInstanceKey: $element:night, catchElementId: red, throwElementId: alarm}
 
-- rule: An escalation event completes before the start event of a non-interrupting event sub-process is activated.
+- rule: An escalation event completes after the start event of a non-interrupting event sub-process is activated.
+  differs: In Zeebe it completes before. Neither order is better.
   model: *alarm
   steps:
     - create: p
-    - order: [alarm COMPLETED, any ACTIVATING]
+    - order: [any ACTIVATING, alarm COMPLETED]
 
 - rule: An escalation from an interrupting event sub-process reaches the boundary of the enclosing sub-process.
   model: |

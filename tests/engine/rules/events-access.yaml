@@ -125,7 +125,7 @@
   model: |
     rung: start message=ring
   steps:
-    - &ida5 {post: users, username: ida, password: ida-password}
+    - &ida {post: users, username: ida, password: ida-password}
     - {post: authorizations, ownerId: ida, ownerType: USER, resourceType: MESSAGE, resourceId: ring,
         permissionTypes: [CREATE]}
     - {publish: knock, user: ida, status: 403}
@@ -135,7 +135,7 @@
 - rule: The permission to update the system suffices to pin and reset the clock.
   settings: *users5
   steps:
-    - *ida5
+    - *ida
     - {post: authorizations, ownerId: ida, ownerType: USER, resourceType: SYSTEM, resourceId: '*',
         permissionTypes: [UPDATE]}
     - {put: clock, timestamp: '$time:2031-02-01T00:00:00Z', user: ida}
@@ -144,7 +144,7 @@
 
 - rule: An evaluation of start conditions needs the permission for each process that it starts, or starts none.
   settings: *users5
-  model: &river5 |
+  model: &river |
     p: process
       wet: start condition==level>5
       wet -> dry
@@ -152,7 +152,7 @@
     dam: process
       full: start condition==level>8
   steps:
-    - *ida5
+    - *ida
     - {post: conditionals/evaluation, variables: {level: 6}, user: ida, status: 403}
     - {post: authorizations, ownerId: ida, ownerType: USER, resourceType: PROCESS_DEFINITION, resourceId: p,
         permissionTypes: [CREATE_PROCESS_INSTANCE]}
@@ -168,10 +168,10 @@
   model: |
     start -> sweep
   steps:
-    - *ida5
+    - *ida
     - {create: p, variables: {rooms: 3}}
     - {post: expression/evaluation, expression: =1, user: ida, status: 403}
-    - &evaluate5 {post: authorizations, ownerId: ida, ownerType: USER, resourceType: EXPRESSION, resourceId: '*',
+    - &evaluate {post: authorizations, ownerId: ida, ownerType: USER, resourceType: EXPRESSION, resourceId: '*',
         permissionTypes: [EVALUATE]}
     - {post: expression/evaluation, expression: =1, user: ida}
     - {post: expression/evaluation, expression: =rooms, scopeKey: $element:p, user: ida, status: 403}
@@ -185,11 +185,11 @@
     <<: *users5
     CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED: true
   steps:
-    - &east5 {post: tenants, tenantId: east, name: East}
+    - &east {post: tenants, tenantId: east, name: East}
     - put: tenants/east/users/admin
-    - *ida5
+    - *ida
     - put: roles/admin/users/ida
-    - {deploy: *river5, tenantId: east}
+    - {deploy: *river, tenantId: east}
     - {post: conditionals/evaluation, variables: {level: 6}, tenantId: east, user: ida, status: 403}
     - {post: conditionals/evaluation, variables: {level: 6}, tenantId: <default>, answer: {processInstances: []}}
     - {post: conditionals/evaluation, variables: {level: 6}, tenantId: east}
@@ -198,25 +198,25 @@
         CONDITIONAL_EVALUATION EVALUATED: {tenantId: east}
         CONDITIONAL_SUBSCRIPTION * dry: [{tenantId: east}, {tenantId: east}]
 
-- rule: An expression for a tenant is not found by a user outside it.
+- rule: An expression for a tenant is forbidden to a user outside it.
   settings: *tenants5
   steps:
-    - *east5
-    - *ida5
-    - *evaluate5
-    - {post: expression/evaluation, expression: =1, tenantId: east, user: ida, status: 404}
+    - *east
+    - *ida
+    - *evaluate
+    - {post: expression/evaluation, expression: =1, tenantId: east, user: ida, status: 403}
 
 - rule: A job gets secret references only from the cluster variables of its own tenant.
   settings: *tenants5
   steps:
-    - *east5
+    - *east
     - put: tenants/east/users/admin
     - {post: cluster-variables/tenants/east, name: lock, kind: SECRET_REFERENCE, value: {pin: camunda.secrets.door}}
-    - deploy: &unlock5 |
+    - deploy: &unlock |
         start -> unlock
         unlock: job in:code==camunda.vars.tenant.lock.pin
       tenantId: east
-    - {deploy: *unlock5, tenantId: <default>}
+    - {deploy: *unlock, tenantId: <default>}
     - {create: p, tenantId: east}
     - {create: p, tenantId: <default>}
     - records: {JOB CREATED: [{secretReferences: [{secretReference: door, path: /code}]}, {secretReferences: []}]}
@@ -224,7 +224,7 @@
 - rule: The updates, failures and completions of a job name its tenant.
   settings: *tenants5
   steps:
-    - *east5
+    - *east
     - put: tenants/east/users/admin
     - {deploy: start -> sweep, tenantId: east}
     - {create: p, tenantId: east}
@@ -251,7 +251,7 @@
       start2 -> watch
       watch: catch signal=ring
   steps:
-    - *ida5
+    - *ida
     - {post: authorizations, ownerId: ida, ownerType: USER, resourceType: PROCESS_DEFINITION, resourceId: p,
         permissionTypes: [UPDATE_PROCESS_INSTANCE]}
     - {create: p, businessId: a}
@@ -263,7 +263,7 @@
 - rule: An update of a cluster variable needs the permission for its name.
   settings: *users5
   steps:
-    - *ida5
+    - *ida
     - {post: cluster-variables/global, name: rent, value: 1}
     - {post: cluster-variables/global, name: wage, value: 1}
     - {post: authorizations, ownerId: ida, ownerType: USER, resourceType: CLUSTER_VARIABLE, resourceId: rent,

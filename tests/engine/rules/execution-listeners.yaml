@@ -281,7 +281,8 @@
     - active: [p, play]
     - variables: {p: {}}
 
-- rule: A catch event after an event-based gateway runs only its end listeners.
+- rule: A catch event after an event-based gateway runs its start and end listeners.
+  differs: Zeebe skips the start listeners (source only). Skep executes what the model declares.
   model: |
     start -> race -> cue
     race -> late
@@ -291,6 +292,8 @@
   steps:
     - create: p
     - signal: cue
+    - jobs: [s]
+    - complete: s
     - jobs: [e]
 
 - rule: Intermediate and end events act between their listeners.
@@ -434,6 +437,7 @@
     - count: {p TERMINATED: 1, JOB CREATED e: 0}
 
 - rule: A second cancellation during the cancel listeners is a conflict.
+  differs: Zeebe's code for 8.10 answers 404, and that for 8.11 answers 409. The instance still exists.
   model: *tour
   steps: [{create: p}, {cancel: p}, {complete: pack}, {cancel: p, status: 409}]
 
@@ -514,7 +518,7 @@
     - complete: count
     - records:
         JOB COMPLETED: [{customHeaders: {exactly: {paper: A4, ink: red}}},
-          &black4 {customHeaders: {exactly: {paper: A4, ink: black}}}, *black4]
+          &black {customHeaders: {exactly: {paper: A4, ink: black}}}, *black]
 
 - rule: The listeners of scripts, decisions and user tasks have their headers, and no others.
   model: |
@@ -528,7 +532,7 @@
     d: userTask header:ink=red listener:start=warm
   steps:
     - create: p
-    - records: {JOB CREATED: [&red4 {customHeaders: {exactly: {ink: red}}}, *red4, *red4, *red4]}
+    - records: {JOB CREATED: [&red {customHeaders: {exactly: {ink: red}}}, *red, *red, *red]}
 
 - rule: A cancellation ends the listeners of every kind of element, with their incidents.
   model: |
@@ -558,7 +562,7 @@
     - complete: brief
     - complete: warm
     - records:
-        JOB CREATED: [&agent4 {customHeaders: {'io.camunda.zeebe:agentDefinitionKey': {not: ''}}}, *agent4, *agent4]
+        JOB CREATED: [&agent {customHeaders: {'io.camunda.zeebe:agentDefinitionKey': {not: ''}}}, *agent, *agent]
 
 - rule: Cancel listeners replace the waiting start or end listeners of their process, and can have incidents.
   model: |

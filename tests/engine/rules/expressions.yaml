@@ -57,11 +57,13 @@
         USER_TASK ASSIGNED: {assignee: $element:taxi}
         MESSAGE_SUBSCRIPTION CREATED: {correlationKey: $element:taxi}
 
-- rule: The key of the process instance is null in a timer start event.
-  model: |
-    start: start cycle='=if camunda.processInstance.key != null then "R/P1D" else "R/PT2H"'
+- rule: A timer start event cannot read the key of the process instance.
+  differs: Zeebe accepts the model, and the key is null. Skep refuses variables there, and lacks this exception.
   steps:
-    - records: {TIMER CREATED: {dueDate: '$time:2031-01-06T02:00:00Z'}}
+    - deploy: |
+        start: start cycle='=if camunda.processInstance.key != null then "R/P1D" else "R/PT2H"'
+      status: 400
+      answer: ~must not use variables
 
 - rule: Cluster variables are visible only in their namespace, which a variable named camunda hides.
   model: |
@@ -115,11 +117,12 @@
     - {put: cluster-variables/global/pin, value: b, metadata: {city: Oslo}}
     - records: {CLUSTER_VARIABLE UPDATED: {value: '"b"', kind: SECRET_REFERENCE, metadata: {exactly: {city: Oslo}}}}
 
-- rule: An update without metadata removes that of the cluster variable.
+- rule: An update without metadata keeps that of the cluster variable.
+  differs: Zeebe removes it. In Skep a new value does not erase metadata, but no update can empty it.
   steps:
     - {post: cluster-variables/global, name: pin, value: a, metadata: {owner: ida}}
     - {put: cluster-variables/global/pin, value: c}
-    - records: {CLUSTER_VARIABLE UPDATED: {metadata: {}}}
+    - records: {CLUSTER_VARIABLE UPDATED: {metadata: {owner: ida}}}
 
 - rule: The business id of the instance is available wherever an expression is.
   model: |

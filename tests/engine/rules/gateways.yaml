@@ -18,16 +18,19 @@
     - complete: parcel
     - jobs: [bill, bill, freight]
 
-- rule: Of several true conditions, an exclusive gateway takes the flow that is last in the document.
+- rule: Of several true conditions, an exclusive gateway takes the flow that is first in the document.
+  differs: Zeebe takes the last (source only), contrary to BPMN and Camunda's manual. Skep keeps to document order; a
+    change would reroute running instances.
   model: |
     start -> xor
     xor -[= kg > 30]-> freight
     xor -[= kg > 2]-> parcel
   steps:
     - {create: p, variables: {kg: 80}}
-    - jobs: [parcel]
+    - jobs: [freight]
 
-- rule: A fork takes its flows in reverse document order, so the first branch writes a shared variable last.
+- rule: A fork takes its flows in document order, so the last branch writes a shared variable last.
+  differs: Zeebe reverses the order. Skep keeps to document order; a change would reroute running instances.
   model: |
     start -> and -> road
     and -> rail
@@ -35,8 +38,8 @@
     rail: scriptTask script.expression==2 script.resultVariable=route
   steps:
     - create: p
-    - variables: {p: {route: 1}}
-    - order: [and-rail TAKEN, and-road TAKEN]
+    - variables: {p: {route: 2}}
+    - order: [and-road TAKEN, and-rail TAKEN]
 
 - rule: A gateway with one unconditional flow passes through, and one without flows ends its path.
   model: |
@@ -267,13 +270,14 @@
     - create: p
     - jobs: [sign, file]
 
-- rule: The second buffered message for an event-based gateway leaves a rejected correlation.
+- rule: The correlation of the second buffered message for an event-based gateway is rejected as not found.
+  differs: Zeebe rejects it as INVALID_STATE. Only the records differ.
   model: *offer
   steps:
     - {publish: accepted, timeToLive: 3600000}
     - {publish: declined, timeToLive: 3600000}
     - create: p
-    - records: {'!PROCESS_MESSAGE_SUBSCRIPTION CORRELATE': {rejectionType: INVALID_STATE}}
+    - records: {'!PROCESS_MESSAGE_SUBSCRIPTION CORRELATE': {rejectionType: NOT_FOUND}}
     - count: {MESSAGE_SUBSCRIPTION REJECTED: 1}
 
 - rule: Of two timers that are due together, only one decides an event-based gateway.
@@ -300,13 +304,14 @@
         two: catch signal=bell
       status: 400
 
-- rule: Of two buffered messages, an event-based gateway takes that of the flow which is last in the document.
+- rule: Of two buffered messages, an event-based gateway takes that of the flow which is first in the document.
+  differs: Zeebe takes the last (source only). Skep keeps to document order; a change would reroute running instances.
   model: *offer
   steps:
     - {publish: accepted, timeToLive: 3600000}
     - {publish: declined, timeToLive: 3600000}
     - create: p
-    - jobs: [file]
+    - jobs: [sign]
 
 - rule: Parallel branches advance in turn, so the longer one writes a shared variable last.
   model: |

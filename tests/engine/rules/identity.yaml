@@ -101,16 +101,16 @@
 - rule: A mapping rule has its own id, and leaves its groups and roles when it is deleted.
   settings: *secured6
   steps:
-    - {post: mapping-rules, body: &alto6 {mappingRuleId: alto, name: Alto, claimName: voice, claimValue: alto}}
-    - {post: mapping-rules, body: {<<: *alto6, claimValue: bass}, status: 409}
-    - {post: mapping-rules, body: {<<: *alto6, mappingRuleId: bass, claimValue: bass}}
+    - {post: mapping-rules, body: &alto {mappingRuleId: alto, name: Alto, claimName: voice, claimValue: alto}}
+    - {post: mapping-rules, body: {<<: *alto, claimValue: bass}, status: 409}
+    - {post: mapping-rules, body: {<<: *alto, mappingRuleId: bass, claimValue: bass}}
     - {post: groups, groupId: singers, name: Singers}
     - put: groups/singers/mapping-rules/alto
     - put: roles/task-worker/mapping-rules/alto
     - delete: mapping-rules/alto
     - {delete: mapping-rules/alto, status: 404}
-    - {put: mapping-rules/alto, body: &claim6 {name: Low, claimName: voice, claimValue: alto}, status: 404}
-    - {put: mapping-rules/bass, body: *claim6, answer: *claim6}
+    - {put: mapping-rules/alto, body: &claim {name: Low, claimName: voice, claimValue: alto}, status: 404}
+    - {put: mapping-rules/bass, body: *claim, answer: *claim}
     - {post: groups/singers/mapping-rules/search, answer: {items: []}}
     - count: {GROUP ENTITY_REMOVED: 1, ROLE ENTITY_REMOVED: 1}
 
@@ -143,20 +143,20 @@
     - {post: users, username: max, password: max-password}
     - post: authorizations
       body:
-        <<: &read6 {ownerType: USER, ownerId: max, resourceType: USER_TASK, permissionTypes: [READ]}
+        <<: &read {ownerType: USER, ownerId: max, resourceType: USER_TASK, permissionTypes: [READ]}
         resourceId: "*"
       as: grant
     - put: &grant6 authorizations/$answer:grant.authorizationKey
-      body: {<<: *read6, resourcePropertyName: candidateUsers}
-    - &blind6 {post: user-tasks/search, user: max, answer: {items: []}}
-    - {put: *grant6, body: &own6 {<<: *read6, resourcePropertyName: assignee}}
+      body: {<<: *read, resourcePropertyName: candidateUsers}
+    - &blind {post: user-tasks/search, user: max, answer: {items: []}}
+    - {put: *grant6, body: &own6 {<<: *read, resourcePropertyName: assignee}}
     - {get: user-tasks/$task:tune, user: max}
-    - {put: *grant6, body: *read6, status: 400}
+    - {put: *grant6, body: *read, status: 400}
     - {put: *grant6, body: {<<: *own6, permissionTypes: [ACCESS]}, status: 400}
     - {put: *grant6, body: {<<: *own6, ownerType: MAPPING_RULE}, status: 404}
     - {put: authorizations/$definition:p, body: *own6, status: 404}
     - {put: *grant6, body: {<<: *own6, ownerType: CLIENT}}
-    - *blind6
+    - *blind
 
 - rule: Each kind of resource is deleted with its own permission for its id.
   settings: *secured6
@@ -164,18 +164,18 @@
   steps:
     - {post: users, username: ola, password: ola-password}
     - post: authorizations
-      body: &ola6
+      body: &ola
         {ownerType: USER, ownerId: ola, resourceType: RESOURCE, resourceId: p, permissionTypes: [DELETE_PROCESS]}
       as: grant
     - {post: resources/$definition:p/deletion, user: ola}
     - {post: resources/$drg:p/deletion, user: ola, status: 403}
-    - {put: *grant6, body: {<<: *ola6, permissionTypes: [DELETE_DRD]}}
+    - {put: *grant6, body: {<<: *ola, permissionTypes: [DELETE_DRD]}}
     - {post: resources/$drg:p/deletion, user: ola}
     - {post: resources/$form:p/deletion, user: ola, status: 403}
-    - {put: *grant6, body: {<<: *ola6, permissionTypes: [DELETE_FORM]}}
+    - {put: *grant6, body: {<<: *ola, permissionTypes: [DELETE_FORM]}}
     - {post: resources/$form:p/deletion, user: ola}
     - {post: resources/$resource:p/deletion, user: ola, status: 403}
-    - {put: *grant6, body: {<<: *ola6, permissionTypes: [DELETE_RESOURCE]}}
+    - {put: *grant6, body: {<<: *ola, permissionTypes: [DELETE_RESOURCE]}}
     - {post: resources/$resource:p/deletion, user: ola}
 
 - rule: One permission allows suspension and resumption, and a batch of either needs a second one.
@@ -187,14 +187,14 @@
     - {post: process-instances/$element:p/suspension, user: pia, status: 403}
     - post: authorizations
       body:
-        <<: &pia6 {ownerType: USER, ownerId: pia, resourceId: "*"}
+        <<: &pia {ownerType: USER, ownerId: pia, resourceId: "*"}
         resourceType: PROCESS_DEFINITION
         permissionTypes: [SUSPEND_PROCESS_INSTANCE, READ_PROCESS_INSTANCE]
     - {post: process-instances/$element:p/suspension, user: pia}
-    - {post: process-instances/resumption, filter: &all6 {processDefinitionId: p}, user: pia, status: 403}
+    - {post: process-instances/resumption, filter: &all {processDefinitionId: p}, user: pia, status: 403}
     - post: authorizations
-      body: {<<: *pia6, resourceType: BATCH, permissionTypes: [CREATE_BATCH_OPERATION_SUSPEND_PROCESS_INSTANCE]}
-    - {post: process-instances/resumption, filter: *all6, user: pia, as: batch}
+      body: {<<: *pia, resourceType: BATCH, permissionTypes: [CREATE_BATCH_OPERATION_SUSPEND_PROCESS_INSTANCE]}
+    - {post: process-instances/resumption, filter: *all, user: pia, as: batch}
     - until: PROCESS_INSTANCE RESUMED
     - {post: batch-operations/$answer:batch.batchOperationKey/suspension, user: pia, status: 403}
     - {post: batch-operations/$answer:batch.batchOperationKey/resumption, user: pia, status: 403}
@@ -208,7 +208,7 @@
   steps:
     - create: p
     - post: process-instances/modification
-      filter: *all6
+      filter: *all
       moveInstructions: [{sourceElementId: play, targetElementId: gong}]
     - until: p COMPLETED
     - active: [q, bow]
@@ -229,29 +229,40 @@
     - {create: p, user: rui, status: 403}
     - {deploy: start, user: rui, status: 403}
 
-- rule: The role for connectors starts and reads instances, and evaluates expressions.
+- rule: The role for connectors needs further grants to start and read instances, and to evaluate expressions.
+  differs: Zeebe's role has these permissions, and READ on CLUSTER_VARIABLE. An upgrade does not widen a role's rights.
   settings: *secured6
   model: start -> play
   steps:
     - {post: users, username: sam, password: sam-password}
     - put: roles/connectors/users/sam
+    - create: p
+    - {post: expression/evaluation, expression: =1, user: sam, status: 403}
+    - {create: p, user: sam, status: 403}
+    - {get: process-instances/$element:p, user: sam, status: 403}
+    - {post: authorizations, ownerType: USER, ownerId: sam, resourceType: PROCESS_DEFINITION, resourceId: '*',
+        permissionTypes: [CREATE_PROCESS_INSTANCE, READ_PROCESS_INSTANCE]}
+    - {post: authorizations, ownerType: USER, ownerId: sam, resourceType: EXPRESSION, resourceId: '*',
+        permissionTypes: [EVALUATE]}
     - {post: expression/evaluation, expression: =1, user: sam}
     - {create: p, user: sam}
     - {get: process-instances/$element:p, user: sam}
 
-- rule: Changing a default role is a conflict.
+- rule: Changing a default role is forbidden.
+  differs: Zeebe's engine rejects it as INVALID_STATE, which is 409. Only the status differs.
   settings: *secured6
   steps:
-    - {put: roles/admin, name: Boss, status: 409}
-    - {delete: roles/task-worker, status: 409}
+    - {put: roles/admin, name: Boss, status: 403}
+    - {delete: roles/task-worker, status: 403}
 
-- rule: No two mapping rules have the same claim.
+- rule: Two mapping rules may have the same claim.
+  differs: Zeebe answers 409. Requests that released versions accept stay accepted.
   settings: *secured6
   steps:
-    - {post: mapping-rules, body: {<<: &harp6 {name: Harp, claimName: plays, claimValue: harp}, mappingRuleId: harp}}
-    - {post: mapping-rules, body: {<<: *harp6, mappingRuleId: lute}, status: 409}
-    - {post: mapping-rules, body: {<<: *harp6, mappingRuleId: lute, claimValue: lute}}
-    - {put: mapping-rules/lute, body: *harp6, status: 409}
+    - {post: mapping-rules, body: {<<: &harp {name: Harp, claimName: plays, claimValue: harp}, mappingRuleId: harp}}
+    - {post: mapping-rules, body: {<<: *harp, mappingRuleId: lyre}, status: 201}
+    - {post: mapping-rules, body: {<<: *harp, mappingRuleId: lute, claimValue: lute}}
+    - {put: mapping-rules/lute, body: *harp, status: 200}
 
 - rule: The records of one user have one key.
   settings: *secured6

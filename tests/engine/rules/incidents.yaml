@@ -448,7 +448,7 @@
     - records: {INCIDENT CREATED receive: {variableScopeKey: $element:receive, jobKey: -1}}
 
 - rule: A user task has an incident until its dates are valid and its priority is a number from 0 to 100.
-  model: &sign5 |
+  model: &sign |
     start -> sign
     sign: user taskSchedule.dueDate==due taskSchedule.followUpDate==again priorityDefinition.priority==rank
   steps:
@@ -457,7 +457,7 @@
     - {create: p, variables: {rank: high}}
     - {create: p, variables: {rank: 101}}
     - {create: p, variables: {rank: -1}}
-    - records: {INCIDENT CREATED: [&bad5 {errorType: EXTRACT_VALUE_ERROR}, *bad5, *bad5, *bad5, *bad5]}
+    - records: {INCIDENT CREATED: [&bad {errorType: EXTRACT_VALUE_ERROR}, *bad, *bad, *bad, *bad]}
     - {set: p, variables: {rank: 100}}
     - resolve: sign
     - records: {USER_TASK CREATED: [{priority: 100}]}
@@ -485,7 +485,7 @@
           callingElementPath: [{not: null}, {not: null}]
 
 - rule: A fractional priority of a user task causes an incident.
-  model: *sign5
+  model: *sign
   steps:
     - {create: p, variables: {rank: 7.5}}
     - incidents: [sign EXTRACT_VALUE_ERROR]

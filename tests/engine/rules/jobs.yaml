@@ -146,14 +146,15 @@
     - clock: 1m
     - count: {JOB TIMED_OUT: 1}
 
-- rule: An update records each changed attribute, and then the whole job.
+- rule: An update records each changed attribute, the timeout with its duration, and then the whole job.
+  differs: Zeebe's TIMEOUT_UPDATED has the timeout -1. Only the records differ.
   model: *press
   steps:
     - create: p
     - {activate: print, worker: ann}
     - {patch: jobs/$job:print, changeset: {retries: 7, timeout: 9000, priority: 4}}
     - order: ['>JOB UPDATE', JOB RETRIES_UPDATED, JOB TIMEOUT_UPDATED, JOB PRIORITY_UPDATED, JOB UPDATED]
-    - records: {JOB TIMEOUT_UPDATED: {retries: 7, timeout: -1}, JOB UPDATED: {retries: 7, priority: 4, worker: ann}}
+    - records: {JOB TIMEOUT_UPDATED: {retries: 7, timeout: 9000}, JOB UPDATED: {retries: 7, priority: 4, worker: ann}}
 
 - rule: An update cannot set retries below one.
   model: *press
@@ -302,12 +303,13 @@
     - resolve: print
     - {activate: print, fetchVariable: [title], answer: {jobs: [{jobKey: $job:print#2}]}}
 
-- rule: A completion cannot repeat the business id that the instance has.
+- rule: A completion can repeat the business id that the instance has.
+  differs: Zeebe answers 409. Success makes a retry safe.
   model: *press
   steps:
     - create: p
     - {complete: print, businessId: b7}
-    - {complete: bind, businessId: b7, status: 409}
+    - {complete: bind, businessId: b7, status: 204}
 
 - rule: An update of one attribute is also recorded as an update of the job.
   model: *press
@@ -338,7 +340,7 @@
         JOB CREATED: [{secretReferences: []}, {secretReferences: [{secretReference: press, path: /login/pin}]}]
 
 - rule: A failure of a leased job needs its token, and an update refuses only a wrong one.
-  model: &print5 |
+  model: &print |
     start -> print
   steps:
     - create: p
@@ -354,7 +356,7 @@
     - records: {JOB RETRIES_UPDATED: [{retries: 6}, {retries: 8}], JOB ERROR_THROWN: [{errorCode: jam}]}
 
 - rule: The deadline of an activation counts from the pinned clock.
-  model: *print5
+  model: *print
   steps:
     - create: p
     - {put: clock, timestamp: '$time:2031-03-01T00:00:00Z'}
@@ -371,7 +373,7 @@
     - {activate: print, answer: {jobs: [{priority: -2}, {priority: -3}, {priority: -2147483648}]}}
 
 - rule: A job without a lease ignores a token.
-  model: *print5
+  model: *print
   steps:
     - create: p
     - activate: print

@@ -110,7 +110,8 @@
     - variables: {p: {a: 1, b: 2, c: 3, d: 0.67, e: 5, f: 6, g: 7, h: 8, i: 9}, siren: {tone: 3}}
     - count: {SIGNAL BROADCASTED: 2}
 
-- rule: The inputs of none and escalation events have no effect.
+- rule: The inputs of none and escalation events are applied, and those of a start event reach the instance.
+  differs: Zeebe ignores them (source only). Skep executes what the model declares.
   model: |
     start -> mark -> alarm -> end
     start: start in:s==1
@@ -119,16 +120,17 @@
     end: end in:n==1 out:c==n
   steps:
     - {create: p, variables: {n: 0}}
-    - variables: {p: {n: 0, a: 0, b: 0, c: 0}}
+    - variables: {p: {n: 0, s: 1, a: 1, b: 1, c: 1}}
 
-- rule: The outputs of terminate and compensation events have no effect.
+- rule: The outputs of terminate and compensation events are applied.
+  differs: Zeebe ignores them (source only). Skep executes what the model declares.
   model: |
     start -> undo -> end
     undo: throw compensate out:a==1
     end: end terminate out:b==1
   steps:
     - create: p
-    - variables: {p: {}}
+    - variables: {p: {a: 1, b: 1}}
 
 - rule: The mappings of manual tasks and tasks without a type have no effect.
   model: |
@@ -227,8 +229,8 @@
   model: |
     start: start out:old==car out:car.tyre.bar==3 out:new==car out:trailer.axles==1
   steps:
-    - {create: p, variables: {car: &car4 {doors: 5, tyre: {inch: 17}}, trailer: null}}
-    - variables: {p: {old: *car4, car: &pumped4 {doors: 5, tyre: {inch: 17, bar: 3}}, new: *pumped4,
+    - {create: p, variables: {car: &car {doors: 5, tyre: {inch: 17}}, trailer: null}}
+    - variables: {p: {old: *car, car: &pumped {doors: 5, tyre: {inch: 17, bar: 3}}, new: *pumped,
         trailer: {axles: 1}}}
 
 - rule: An interrupted task has no outputs, and those of its timer are null without a variable.

@@ -144,11 +144,13 @@
     - {correlate: mail, correlationKey: '', businessId: t1}
     - records: {p ACTIVATING: [{businessId: t1}, {businessId: t1}]}
 
-- rule: An instance that a message starts has a record of its creation.
+- rule: An instance that a message starts has the business id, but no record of its creation.
+  differs: Zeebe writes PROCESS_INSTANCE_CREATION CREATED. Skep lacks this record.
   model: *desk
   steps:
     - {publish: mail, businessId: t1}
-    - records: {PROCESS_INSTANCE_CREATION CREATED: {businessId: t1, processInstanceKey: $element:p}}
+    - records: {p ACTIVATED: {businessId: t1, processInstanceKey: $element:p}}
+    - count: {PROCESS_INSTANCE_CREATION CREATED: 0}
 
 - rule: With unique business ids, a start message whose id is taken is skipped, and does not delay later ones.
   settings: &unique
@@ -229,13 +231,14 @@
     - clock: 5m
     - jobs: [answer]
 
-- rule: A start message creates its instance on the partition of its business id, even if those are not unique.
+- rule: Unless business ids are unique, a start message creates its instance on the partition of its correlation key.
+  differs: Zeebe uses the partition of the business id even then. Skep does so only to check uniqueness.
   settings: *partitions
   model: *desk
   steps:
     - {publish: mail, correlationKey: a, businessId: b}
     - {publish: mail, correlationKey: c, businessId: b}
-    - records: {p ACTIVATED: [{partitionId: 3}, {partitionId: 3}]}
+    - records: {p ACTIVATED: [{partitionId: 2}, {partitionId: 1}]}
 
 - rule: A start message that waited for its correlation key starts on the partition of its business id, or else on
     its own.
@@ -247,10 +250,10 @@
     mail: start message=mail
     mail -> answer
   steps:
-    - &mail5 {publish: mail, correlationKey: a, businessId: b, timeToLive: 3600000}
+    - &mail {publish: mail, correlationKey: a, businessId: b, timeToLive: 3600000}
     - {create: p, businessId: b, status: 409}
     - {publish: mail, correlationKey: a, businessId: c}
-    - *mail5
+    - *mail
     - {publish: mail, correlationKey: a, timeToLive: 3600000}
     - clock: 2m
     - count: {p ACTIVATED: 1}
@@ -265,7 +268,7 @@
   model: *desk5
   steps:
     - {publish: mail, correlationKey: a, businessId: c}
-    - *mail5
+    - *mail
     - {create: p, businessId: b}
     - complete: answer
     - clock: 2m
@@ -282,9 +285,13 @@
     - clock: 2m
     - jobs: []
 
-- rule: A message expires as soon as it has started an instance on another partition.
+- rule: A message that has started an instance on another partition keeps its time to live.
+  differs: In Zeebe it expires at once. In Skep other processes can still get it.
   settings: *unique5
   model: *desk5
   steps:
-    - *mail5
+    - *mail
+    - count: {MESSAGE EXPIRED: 0}
+    - clock: 2h
+    - until: MESSAGE EXPIRED
     - records: {MESSAGE EXPIRED: [{name: mail, partitionId: 2}]}

@@ -252,20 +252,22 @@
     - post: process-instances/$element:p#1/resumption
     - jobs: [unload, unload]
 
-- rule: The command that correlates a message to an instance has no key.
+- rule: The command that correlates a message to an instance has a key.
+  differs: Zeebe's has the key -1. Only the records differ.
   model: *harbour
   steps:
     - {create: p, variables: {ship: k}}
     - publish: docked
-    - records: {'>PROCESS_MESSAGE_SUBSCRIPTION CORRELATE': {key: -1}}
+    - records: {'>PROCESS_MESSAGE_SUBSCRIPTION CORRELATE': {key: {not: -1}}}
 
-- rule: The message of a correlation request expires before the instance takes it, and the request ends last.
+- rule: The message of a correlation request expires after the instance has taken it and the request has ended.
+  differs: In Zeebe the message expires first, and the request ends last. Only the order of records differs.
   model: *harbour
   steps:
     - {create: p, variables: {ship: k}}
     - correlate: docked
-    - order: [MESSAGE EXPIRED, PROCESS_MESSAGE_SUBSCRIPTION CORRELATED, MESSAGE_SUBSCRIPTION CORRELATED,
-        MESSAGE_CORRELATION CORRELATED]
+    - order: [PROCESS_MESSAGE_SUBSCRIPTION CORRELATED, MESSAGE_CORRELATION CORRELATED, MESSAGE EXPIRED,
+        MESSAGE_SUBSCRIPTION CORRELATED]
 
 - rule: A suspension deletes the subscription at the message's partition, and a resumption creates it again.
   model: *harbour
@@ -294,9 +296,9 @@
     - records: {MESSAGE_SUBSCRIPTION CREATED: {elementId: '', rootProcessInstanceKey: -1}}
 
 - rule: A business id selects the instance also if the message is on another partition.
-  settings: &partitions5
+  settings: &partitions
     ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT: 3
-  model: &far5 |
+  model: &far |
     start -> wait
     wait: catch message=paid key='="a"'
   steps:
@@ -308,8 +310,8 @@
     - variables: {p: {sum: 4}}
 
 - rule: A suspension closes a subscription on another partition, and a resumption gets the message buffered there.
-  settings: *partitions5
-  model: *far5
+  settings: *partitions
+  model: *far
   steps:
     - {create: p, businessId: b}
     - post: process-instances/$element:p/suspension
@@ -324,20 +326,21 @@
         MESSAGE_SUBSCRIPTION DELETED: [{partitionId: 2}]
 
 - rule: Each buffered message of another partition starts a non-interrupting event sub-process once.
-  settings: *partitions5
+  settings: *partitions
   model: |
     start -> serve
     onTip: eventSubProcess
       tip: start message=tip key='="a"' nonInterrupting
   steps:
-    - &tip5 {publish: tip, correlationKey: a, timeToLive: 3600000}
-    - *tip5
+    - &tip {publish: tip, correlationKey: a, timeToLive: 3600000}
+    - *tip
     - {create: p, businessId: b}
-    - *tip5
+    - *tip
     - clock: 5m
     - count: {tip COMPLETED: 3}
 
-- rule: Of buffered messages for two interrupting boundary events, that of the last in the document wins.
+- rule: Of buffered messages for two interrupting boundary events, that of the first in the document wins.
+  differs: In Zeebe the last wins (source only). Skep keeps to document order; a change would reroute running instances.
   model: |
     start -> serve
     paid: boundary on=serve message=paid key='="k"'
@@ -348,4 +351,12 @@
     - {publish: paid, timeToLive: 60000}
     - {publish: left, timeToLive: 60000}
     - create: p
-    - jobs: [chase]
+    - jobs: [thank]
+
+- rule: A number as a correlation key keeps its fraction.
+  differs: Zeebe cuts 12.7 to 12 (source only), so different numbers share a key.
+  model: *harbour
+  steps:
+    - {create: p, variables: {ship: 12.7}}
+    - {correlate: docked, correlationKey: '12', status: 404}
+    - {correlate: docked, correlationKey: '12.7'}

@@ -227,13 +227,16 @@
     - complete: tow
     - active: []
 
-- rule: A mapped conditional event keeps its condition.
+- rule: A mapped conditional event takes the target's condition.
+  differs: Zeebe keeps the old condition. In Skep the instance waits for what its model shows.
   model: &far "start -> rent\nfar -> end\nfar: boundary on=rent condition==miles>100"
   steps:
     - create: p
     - deploy: &farther "start -> rent\nfarther -> tow\nfarther: boundary on=rent condition==miles>500"
     - {migrate: p, map: {rent: rent, far: farther}}
     - {set: p, variables: {miles: 200}}
+    - jobs: [rent]
+    - {set: p, variables: {miles: 600}}
     - jobs: [tow]
 
 - rule: An unmapped conditional event is replaced by that of the target, which is evaluated at once.
@@ -266,15 +269,17 @@
     - complete: rent
     - jobs: [release]
 
-- rule: A compensation is dropped if only its task is mapped.
+- rule: A compensation is kept if only its task is mapped.
+  differs: Zeebe drops it (source only). Skep leaves no completed work uncompensated.
   model: *booked
   steps:
     - create: p
     - complete: book
     - deploy: *reserved
     - {migrate: p, map: {rent: rent, book: reserve}}
-    - count: {COMPENSATION_SUBSCRIPTION DELETED: 1}
+    - count: {COMPENSATION_SUBSCRIPTION DELETED: 0}
     - complete: rent
+    - complete: release
     - active: []
 
 - rule: An active task becomes compensable by the target's handler.
@@ -375,7 +380,7 @@
     - {migrate: p, map: {rent: check}, status: 409}
 
 - rule: Conditional event sub-processes are migrated while they run, and their starts are mapped, closed and opened.
-  model: &watched6 |
+  model: &watched |
     start -> rent
     worn: eventSubProcess
       far: start condition==miles>100 nonInterrupting
@@ -384,7 +389,7 @@
     - create: p
     - {set: p, variables: {miles: 101}}
     - {set: p, variables: {miles: 102}}
-    - deploy: {next.bpmn: *watched6}
+    - deploy: {next.bpmn: *watched}
     - {migrate: p, map: {rent: rent, worn: worn, service: service, far: far}}
     - count: {worn MIGRATED: 2, worn ACTIVATED: 2, CONDITIONAL_SUBSCRIPTION MIGRATED far: 1}
     - deploy: |
@@ -508,7 +513,7 @@
   model: "start -> rent\nraised: eventSubProcess\n  told: start escalation=dent"
   steps:
     - create: p
-    - deploy: &raised6 |
+    - deploy: &raised |
         start -> rent -> tell -> clean
         tell: throw escalation=wreck
         raised: eventSubProcess
@@ -516,7 +521,7 @@
           heard -> tow
     - {migrate: p, map: {rent: rent, told: heard}}
     - complete: rent
-    - deploy: {next.bpmn: *raised6}
+    - deploy: {next.bpmn: *raised}
     - {migrate: p, map: {raised: raised, tow: tow}}
     - complete: tow
     - active: []

@@ -281,11 +281,13 @@
     - {modify: p, moveInstructions: [*chopToFry, *chopToFry], status: 400}
     - active: [p, greet]
 
-- rule: An id to move or terminate that the model lacks is ignored.
+- rule: An id to move or terminate that the model lacks is refused.
+  differs: Zeebe ignores it (source only), so a mistyped id goes unnoticed.
   model: start -> greet -> fry
   steps:
     - create: p
-    - {modify: p, moveInstructions: [*chopToFry], terminateInstructions: [{elementId: boil}]}
+    - {modify: p, moveInstructions: [*chopToFry], status: 400}
+    - {modify: p, terminateInstructions: [{elementId: boil}], status: 400}
     - active: [p, greet]
 
 - rule: A move in an ad-hoc sub-process stays in its inner instance, unless the sub-process is the ancestor.
@@ -457,7 +459,7 @@
     - active: [p, serve]
 
 - rule: Each token that is moved out of an iteration becomes a token of its own, after the emptied scopes end.
-  model: &garden6 |
+  model: &garden |
     start -> garden -> rest
     garden: subProcess
       start2 -> bed -> sweep
@@ -468,13 +470,13 @@
     - create: p
     - modify: p
       moveInstructions:
-        - {sourceElementInstruction: &dig6 {sourceType: byId, sourceElementId: dig}, targetElementId: rest}
+        - {sourceElementInstruction: &dig {sourceType: byId, sourceElementId: dig}, targetElementId: rest}
         - {sourceElementInstruction: {sourceType: byId, sourceElementId: weed}, targetElementId: rest}
     - active: [p, rest, rest, rest, rest]
     - count: {sweep ACTIVATING: 0}
 
 - rule: The target of a move is activated after all that the move terminates.
-  model: *garden6
+  model: *garden
   steps:
     - create: p
     - modify: p
@@ -483,12 +485,12 @@
     - order: [dig TERMINATED, bed TERMINATED, garden TERMINATED, rest ACTIVATED]
 
 - rule: A move by key takes one token, to its own iteration or to a named one.
-  model: *garden6
+  model: *garden
   steps:
     - create: p
     - modify: p
       moveInstructions:
-        - sourceElementInstruction: &one6 {sourceType: byKey, sourceElementInstanceKey: $element:dig#1}
+        - sourceElementInstruction: &one {sourceType: byKey, sourceElementInstanceKey: $element:dig#1}
           targetElementId: sow
           ancestorScopeInstruction: {ancestorScopeType: direct, ancestorElementInstanceKey: $element:bed#3}
         - sourceElementInstruction: {sourceType: byKey, sourceElementInstanceKey: $element:weed#1}
@@ -496,19 +498,19 @@
           ancestorScopeInstruction: {ancestorScopeType: sourceParent}
         - sourceElementInstruction: {sourceType: byKey, sourceElementInstanceKey: $element:weed#2}
           targetElementId: sweep
-          ancestorScopeInstruction: &inferred6 {ancestorScopeType: inferred}
+          ancestorScopeInstruction: &inferred {ancestorScopeType: inferred}
     - active: [p, garden, bed, bed, bed, dig, sow, sow, sweep]
     - records: {sow ACTIVATED: [{flowScopeKey: $element:bed#3}, {flowScopeKey: $element:bed#2}]}
 
 - rule: The source of a move belongs to the instance, and no instruction is blank or names its element twice.
-  model: *garden6
+  model: *garden
   steps:
     - create: p
     - create: p
-    - &foreign6 {modify: p, moveInstructions: [{sourceElementInstruction: *one6, targetElementId: rest}], status: 400}
+    - &foreign {modify: p, moveInstructions: [{sourceElementInstruction: *one, targetElementId: rest}], status: 400}
     - cancel: p#1
-    - *foreign6
-    - {modify: p, moveInstructions: [{sourceElementInstruction: *dig6, targetElementId: " "}], status: 400}
+    - *foreign
+    - {modify: p, moveInstructions: [{sourceElementInstruction: *dig, targetElementId: " "}], status: 400}
     - modify: p
       moveInstructions: [{sourceElementInstruction: {sourceType: byId, sourceElementId: " "}, targetElementId: rest}]
       status: 400
@@ -517,38 +519,39 @@
     - {modify: p, terminateInstructions: [{elementId: dig, elementInstanceKey: $element:weed}], status: 400}
 
 - rule: A scope is replaced by a new one only if the activation names an outer ancestor.
-  model: *garden6
+  model: *garden
   steps:
     - create: p
     - modify: p
-      terminateInstructions: &whole6 [{elementId: garden}]
+      terminateInstructions: &whole [{elementId: garden}]
       activateInstructions: [{elementId: sweep}, {elementId: rest}]
       status: 400
     - modify: p
-      terminateInstructions: *whole6
+      terminateInstructions: *whole
       activateInstructions: [{elementId: sweep, ancestorElementInstanceKey: $element:garden}]
       status: 400
     - modify: p
-      terminateInstructions: *whole6
+      terminateInstructions: *whole
       activateInstructions: [{elementId: sweep, ancestorElementInstanceKey: $element:p}]
     - active: [p, garden, sweep]
     - records: {sweep ACTIVATING: {elementInstancePath: [[$element:p, $element:garden#2, $element:sweep]]}}
 
 - rule: A repeated activation gives several bodies, and a move makes one token of each.
-  model: &rows6 "start -> dig -> rest\ndig: job each==[1,2]"
+  model: &rows "start -> dig -> rest\ndig: job each==[1,2]"
   steps:
     - create: p
     - {modify: p, activateInstructions: [{elementId: dig}, {elementId: dig}]}
     - count: {JOB CREATED dig: 6}
-    - {modify: p, moveInstructions: [{sourceElementInstruction: *dig6, targetElementId: rest}]}
+    - {modify: p, moveInstructions: [{sourceElementInstruction: *dig, targetElementId: rest}]}
     - active: [p, rest, rest, rest]
 
-- rule: All iterations that a modification terminates begin to terminate before the first one ends.
-  model: *rows6
+- rule: The iterations that a modification terminates end one after the other.
+  differs: In Zeebe all begin to terminate before the first one ends. Only the order of records differs.
+  model: *rows
   steps:
     - create: p
     - {modify: p, terminateInstructions: [{elementId: dig}]}
-    - order: [dig TERMINATING, dig TERMINATING, dig TERMINATING, dig TERMINATED, dig TERMINATED, dig TERMINATED]
+    - order: [dig TERMINATING, dig TERMINATING, dig TERMINATED, dig TERMINATING, dig TERMINATED, dig TERMINATED]
 
 - rule: Tokens of a repeated ad-hoc sub-process move within their inner instances, and end when it is moved.
   model: |
@@ -559,7 +562,7 @@
   steps:
     - create: p
     - modify: p
-      moveInstructions: [{sourceElementInstruction: *dig6, targetElementId: sow, ancestorScopeInstruction: *inferred6}]
+      moveInstructions: [{sourceElementInstruction: *dig, targetElementId: sow, ancestorScopeInstruction: *inferred}]
     - records:
         sow ACTIVATED: [{flowScopeKey: $element:dig#1@flowScopeKey}, {flowScopeKey: $element:dig#2@flowScopeKey}]
     - modify: p
@@ -578,7 +581,7 @@
   steps:
     - create: p
     - modify: p
-      moveInstructions: [{sourceElementInstruction: *dig6, targetElementId: sow}]
+      moveInstructions: [{sourceElementInstruction: *dig, targetElementId: sow}]
       activateInstructions: [{elementId: wet}]
     - count: {CONDITIONAL_SUBSCRIPTION DELETED mud: 1}
     - {set: p, variables: {rain: true}}
@@ -591,7 +594,7 @@
     r.bpmn: "r: process\n  start -> deliver"
   steps:
     - create: p
-    - {modify: q, moveInstructions: [{sourceElementInstruction: *dig6, targetElementId: order}]}
+    - {modify: q, moveInstructions: [{sourceElementInstruction: *dig, targetElementId: order}]}
     - records:
         r ACTIVATING:
           {rootProcessInstanceKey: $element:p, processDefinitionPath: [$definition:p, $definition:q, $definition:r]}

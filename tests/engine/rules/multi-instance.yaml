@@ -76,11 +76,12 @@
     - complete: ask
     - variables: {p: {pupils: null, asked: [ada, bo, cy]}}
 
-- rule: The evaluated input collection has a record.
+- rule: The evaluated input collection has no record.
+  differs: Zeebe writes MULTI_INSTANCE INPUT_COLLECTION_EVALUATED (source only). Skep lacks this record.
   model: *oral
   steps:
     - {create: p, variables: {pupils: [ada]}}
-    - records: {MULTI_INSTANCE INPUT_COLLECTION_EVALUATED: {key: $element:ask#1}}
+    - count: {MULTI_INSTANCE INPUT_COLLECTION_EVALUATED: 0}
 
 - rule: The output collection may replace the input collection.
   model: |
@@ -264,5 +265,5 @@
         <zeebe:script expression="=0" resultVariable="price"/>
   steps:
     - create: p
-    - records: {VARIABLE UPDATED rounds: [&half4 {value: '[1,null]'}, &full4 {value: '[1,2]'}, *half4, *full4]}
+    - records: {VARIABLE UPDATED rounds: [&half {value: '[1,null]'}, &full {value: '[1,2]'}, *half, *full]}
     - variables: {p: {rounds: [1, 2]}}

@@ -1,10 +1,10 @@
 - rule: A worker gets the value of a secret, while variables and records keep the reference.
-  settings: &store5
+  settings: &store
     CAMUNDA_SECRETS_STORES_ENV_DEFAULT_PREFIX: SAFE_
     SAFE_door: oak
     SAFE_door2: elm
     SAFE_gate: iron
-  model: &door5 |
+  model: &door |
     start -> unlock -> leave
     unlock: job 'in:code=="#" + camunda.secrets.door' out:copy==code out:direct==camunda.secrets.door
   steps:
@@ -17,13 +17,13 @@
     - count: {SECRET_REFERENCE *: 0}
 
 - rule: A job's record names the store of each secret.
-  model: *door5
+  model: *door
   steps:
     - create: p
     - records: {JOB CREATED: {secretReferences: [{storeId: default, secretReference: door, path: /code}]}}
 
 - rule: Secrets are inserted only where the model refers to them, also side by side and under unusual keys.
-  settings: *store5
+  settings: *store
   model: |
     start -> unlock
     unlock: job 'in:both==camunda.secrets.door + camunda.secrets.door2' in:echo==note
@@ -36,15 +36,15 @@
     - {activate: enter, answer: {jobs: [{variables: {ring: {keys: {in/out~: iron, cut: [1.5, true]}}}}]}}
 
 - rule: A worker need not fetch the variable of a secret.
-  settings: *store5
-  model: *door5
+  settings: *store
+  model: *door
   steps:
     - {create: p, variables: {floor: 2}}
     - {activate: unlock, fetchVariable: [floor], answer: {jobs: [{variables: {exactly: {floor: 2}}}]}}
 
 - rule: A job with missing secrets has one incident, and accepts updates but no reports.
-  settings: *store5
-  model: &lost5 |
+  settings: *store
+  model: &lost |
     start -> unlock
     unlock: job in:code==camunda.secrets.attic in:spare==camunda.secrets.shed
   steps:
@@ -65,16 +65,16 @@
     - count: {JOB CANCELED: 1, INCIDENT CREATED: 2, INCIDENT RESOLVED: 2}
 
 - rule: A job with a missing secret has no timeout to update.
-  settings: *store5
-  model: *lost5
+  settings: *store
+  model: *lost
   steps:
     - create: p
     - activate: unlock
     - {patch: jobs/$job:unlock, changeset: {timeout: 5000}, status: 400}
 
 - rule: The incident of a secret holds its job across a suspension.
-  settings: *store5
-  model: *lost5
+  settings: *store
+  model: *lost
   steps:
     - create: p
     - activate: unlock
@@ -83,27 +83,30 @@
     - {activate: unlock, answer: {jobs: []}}
     - count: {INCIDENT *: 1}
 
-- rule: A job with a missing secret does not count towards the maximum of an activation.
-  settings: *store5
-  model: *lost5
+- rule: A job with a missing secret counts towards the maximum of an activation.
+  differs: Zeebe gives its place to the next job. Skep lacks this, as it reads secrets after the activation.
+  settings: *store
+  model: *lost
   steps:
     - create: p
-    - deploy: *door5
+    - deploy: *door
     - create: p
+    - {activate: unlock, maxJobsToActivate: 1, answer: {jobs: []}}
     - {activate: unlock, maxJobsToActivate: 1, answer: {jobs: [{jobKey: $job:unlock#2}]}}
 
-- rule: A job with a missing secret is not recorded as activated.
-  settings: *store5
-  model: *lost5
+- rule: A job with a missing secret is recorded as activated.
+  differs: Zeebe leaves it out of the batch. Skep lacks this, as it reads secrets after the activation.
+  settings: *store
+  model: *lost
   steps:
     - create: p
-    - deploy: *door5
+    - deploy: *door
     - create: p
     - activate: unlock
-    - records: {JOB_BATCH ACTIVATED: [{jobKeys: [$job:unlock#2]}]}
+    - records: {JOB_BATCH ACTIVATED: [{jobKeys: [$job:unlock#1, $job:unlock#2]}]}
 
 - rule: A cluster variable of the kind SECRET_REFERENCE gives its secrets to the inputs that read them.
-  settings: *store5
+  settings: *store
   model: |
     start -> whole -> part -> neither
     whole: job in:all==camunda.vars.env.house
@@ -126,24 +129,24 @@
         JOB CREATED neither: {secretReferences: []}
 
 - rule: An input that chooses between secrets gives the chosen one.
-  settings: *store5
+  settings: *store
   model: |
     start -> unlock
     unlock: job 'in:code==if inside then camunda.vars.env.lock else camunda.secrets.gate'
   steps:
-    - &lock5 {post: cluster-variables/global, name: lock, kind: SECRET_REFERENCE, value: camunda.secrets.door}
+    - &lock {post: cluster-variables/global, name: lock, kind: SECRET_REFERENCE, value: camunda.secrets.door}
     - {create: p, variables: {inside: true}}
     - {create: p, variables: {inside: false}}
     - {activate: unlock, answer: {jobs: [{variables: {code: oak}}, {variables: {code: iron}}]}}
 
 - rule: A cluster variable that names another secret by the time of the job causes an incident, which a correction
     or a modification ends.
-  settings: *store5
-  model: &late5 |
+  settings: *store
+  model: &late |
     start -> unlock
     unlock: job in:code==camunda.vars.env.lock listener:start=knock
   steps:
-    - *lock5
+    - *lock
     - create: p
     - create: p
     - {put: cluster-variables/global/lock, value: camunda.secrets.gate}
@@ -162,10 +165,10 @@
     - {activate: unlock, answer: {jobs: [{variables: {code: iron}}]}}
 
 - rule: A reference stays a text if its cluster variable has lost it by the time of the job.
-  settings: *store5
-  model: *late5
+  settings: *store
+  model: *late
   steps:
-    - *lock5
+    - *lock
     - create: p
     - create: p
     - {put: cluster-variables/global/lock, value: open}
@@ -175,22 +178,34 @@
     - activate: unlock
       answer: {jobs: [{variables: {code: camunda.secrets.door}}, {variables: {code: camunda.secrets.door}}]}
 
-- rule: A job that was withheld for its secret has had no lease.
-  settings: *store5
-  model: *door5
+- rule: A job that was withheld for its secret stays leased, so only a worker with leases gets it.
+  differs: Zeebe gives it no lease (inferred). Skep lacks this, as it reads secrets after the activation.
+  settings: *store
+  model: *door
   steps:
     - create: p
     - {set: unlock, local: true, variables: {code: camunda.secrets.gate}}
     - {activate: unlock, withLease: true, answer: {jobs: []}}
     - {set: unlock, local: true, variables: {code: camunda.secrets.door}}
     - resolve: unlock
-    - {activate: unlock, answer: {jobs: [{variables: {code: oak}}]}}
+    - {activate: unlock, answer: {jobs: []}}
+    - {activate: unlock, withLease: true, answer: {jobs: [{variables: {code: oak}}]}}
 
 - rule: A waiting worker gets the job behind one with a missing secret.
-  settings: *store5
-  model: *lost5
+  settings: *store
+  model: *lost
   steps:
     - create: p
-    - deploy: *door5
+    - deploy: *door
     - create: p
     - {activate: unlock, maxJobsToActivate: 1, requestTimeout: 3000, answer: {jobs: [{jobKey: $job:unlock#2}]}}
+
+- rule: A job does not need the secret of a branch that its input did not take.
+  differs: Zeebe needs it too (by a comment in its tests). The job never gets that secret.
+  settings: *store
+  model: |
+    start -> unlock
+    unlock: job 'in:code==if upstairs then camunda.secrets.attic else camunda.secrets.door'
+  steps:
+    - {create: p, variables: {upstairs: false}}
+    - {activate: unlock, answer: {jobs: [{variables: {code: oak}}]}}

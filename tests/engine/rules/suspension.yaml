@@ -100,7 +100,7 @@
     - {complete: pay#2, variables: {kilos: 20}}
     - count: {BUFFERED_COMMAND BUFFERED: 3}
     - *resume6
-    - order: [PROCESS_INSTANCE RESUMING, &next6 BUFFERED_COMMAND DRAINED, *next6, *next6, PROCESS_INSTANCE RESUMED]
+    - order: [PROCESS_INSTANCE RESUMING, &next BUFFERED_COMMAND DRAINED, *next, *next, PROCESS_INSTANCE RESUMED]
     - records:
         buy COMPLETED: [{key: $element:buy#4}, {key: $element:buy#2}, {key: $element:buy#3}, {key: $element:buy#1}]
     - {activate: mash, answer: {jobs: [{variables: {sacks: [10, 20, 30]}}]}}

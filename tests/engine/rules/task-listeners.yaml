@@ -318,28 +318,28 @@
     - order: [USER_TASK CANCELED, gone COMPLETED]
 
 - rule: A creating listener can supply an assignee, for which no assigning listener runs.
-  model: &ward4 |
+  model: &ward |
     start -> round
     round: user assignmentDefinition.assignee==doctor taskListener:creating=roster taskListener:assigning=page
   steps:
     - {create: p, variables: {doctor: ''}}
-    - {complete: roster, result: &max4 {type: userTask, corrections: {assignee: max}}}
+    - {complete: roster, result: &max {type: userTask, corrections: {assignee: max}}}
     - records: {USER_TASK CREATED: {assignee: max, action: '', changedAttributes: [assignee]}}
     - count: {USER_TASK ASSIGNING: 0, JOB CREATED page: 0}
 
 - rule: A creating listener can correct everything but the model's assignee.
-  model: *ward4
+  model: *ward
   steps:
     - {create: p, variables: {doctor: ida}}
-    - {complete: roster, result: *max4, status: 400}
+    - {complete: roster, result: *max, status: 400}
     - {complete: roster, result: {type: userTask, corrections: {priority: 7}}}
-    - {complete: page, result: *max4}
+    - {complete: page, result: *max}
     - records:
         USER_TASK CREATED: {assignee: '', priority: 7, changedAttributes: [priority]}
         USER_TASK ASSIGNED: {assignee: max, priority: 7, changedAttributes: [assignee]}
 
 - rule: An interruption rejects the request that waits for a listener, and discards its variables.
-  model: &chart4 |
+  model: &chart |
     start -> round
     round: user header:ward=3 taskListener:updating=check taskListener:completing=sign taskListener:canceling=tell
     left: boundary on=round signal=left
@@ -356,25 +356,25 @@
     - count: {VARIABLE CREATED: 0, JOB CANCELED: 2, p COMPLETED: 2}
 
 - rule: An update by variables has no action.
-  model: *chart4
+  model: *chart
   steps:
     - create: p
     - {set: round, variables: {dose: 2}, background: true}
-    - {complete: check, result: *max4}
+    - {complete: check, result: *max}
     - records: {USER_TASK CORRECTED: {action: '', assignee: max}}
 
 - rule: An update that changes nothing runs the listeners, and a cancellation does not inherit its action.
-  model: *chart4
+  model: *chart
   steps:
     - create: p
     - {patch: user-tasks/$task:round, action: nudge, background: true}
     - complete: check
     - cancel: p
-    - {complete: tell, result: *max4}
+    - {complete: tell, result: *max}
     - records: {USER_TASK UPDATED: {action: nudge, changedAttributes: []}, USER_TASK CORRECTED: {action: ''}}
 
 - rule: A change keeps the global listeners with which it began, and they have the task's headers.
-  model: *chart4
+  model: *chart
   steps:
     - create: p
     - {post: global-task-listeners, id: old, type: old, eventTypes: [all], afterNonGlobal: true}
@@ -388,7 +388,7 @@
     - jobs: [new]
 
 - rule: An assigning listener can clear the new assignee, which then is no change.
-  model: *ward4
+  model: *ward
   steps:
     - {create: p, variables: {doctor: ''}}
     - complete: roster

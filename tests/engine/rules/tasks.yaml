@@ -211,13 +211,14 @@
     - {create: p, variables: {days: 4}}
     - variables: {p: {days: 4, due: 12}}
 
-- rule: A decision's output without a name or label has an empty name in the record.
+- rule: A decision's output without a name or label is named by its id in the record.
+  differs: Zeebe's name is empty. Only the records differ.
   model: *fines
   steps:
     - {create: p, variables: {days: 4}}
     - records:
         DECISION_EVALUATION EVALUATED:
-          evaluatedDecisions: [{matchedRules: [{evaluatedOutputs: [{outputName: ''}]}]}, {decisionId: fine}]
+          evaluatedDecisions: [{matchedRules: [{evaluatedOutputs: [{outputName: o}]}]}, {decisionId: fine}]
 
 - rule: A receive task has the event type of a message.
   model: |
@@ -264,7 +265,7 @@
         <zeebe:calledDecision decisionId="=table" resultVariable="c" bindingType="versionTag" versionTag="winter"/>
   steps:
     - deploy: {toll.dmn: 'toll @winter: 2'}
-    - &summer4 {deploy: {toll.dmn: 'toll @summer: 3'}}
+    - &summer {deploy: {toll.dmn: 'toll @summer: 3'}}
     - {create: p, variables: {table: toll}}
     - variables: {p: {table: toll, a: 3, b: 1, c: 2}}
 
@@ -275,7 +276,7 @@
       start -> a
       a: businessRuleTask
         <zeebe:calledDecision decisionId="toll" resultVariable="a" bindingType="versionTag" versionTag="=season"/>
-  steps: [*summer4, {create: p, variables: {season: winter}}, {variables: {p: {season: winter, a: 1}}}]
+  steps: [*summer, {create: p, variables: {season: winter}}, {variables: {p: {season: winter, a: 1}}}]
 
 - rule: A decision's rule without an id gets one from the decision, its version and its position.
   model:

@@ -133,13 +133,14 @@
     - delete: cluster-variables/tenants/east/vat
     - records: {CLUSTER_VARIABLE DELETED: *east}
 
-- rule: A cluster variable of a tenant that does not exist is not found.
+- rule: A cluster variable of a tenant that does not exist is forbidden.
+  differs: Zeebe answers 404. Skep's answer does not reveal which tenants exist.
   settings: *tenants
   steps:
-    - {post: cluster-variables/tenants/south, name: vat, value: 1, status: 404}
+    - {post: cluster-variables/tenants/south, name: vat, value: 1, status: 403}
 
 - rule: An activation of ad-hoc elements needs the tenant, and the permission to update the instance.
-  settings: &secured4
+  settings: &secured
     CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
     CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
     CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED: true
@@ -147,23 +148,23 @@
     CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
     CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
   steps:
-    - &port4 {post: tenants, tenantId: port, name: Port}
+    - &port {post: tenants, tenantId: port, name: Port}
     - {post: users, username: ida, password: ida-password, name: Ida, email: ida@example.org}
     - put: tenants/port/users/admin
     - {deploy: "start -> dock\ndock: adHocSubProcess\n  moor", tenantId: port}
     - {create: p, tenantId: port}
     - {post: authorizations, ownerType: USER, ownerId: ida, resourceType: PROCESS_DEFINITION, resourceId: p,
         permissionTypes: [UPDATE_PROCESS_INSTANCE]}
-    - {post: &docking4 element-instances/ad-hoc-activities/$element:dock/activation, elements: [{elementId: moor}],
+    - {post: &docking element-instances/ad-hoc-activities/$element:dock/activation, elements: [{elementId: moor}],
         user: ida, status: 404}
     - put: tenants/port/users/ida
-    - {post: *docking4, elements: [{elementId: moor}], user: ida}
+    - {post: *docking, elements: [{elementId: moor}], user: ida}
     - jobs: [moor]
 
 - rule: An update of a cluster variable does not find one of another scope.
-  settings: *secured4
+  settings: *secured
   steps:
-    - *port4
+    - *port
     - put: tenants/port/users/admin
     - {post: cluster-variables/global, name: tide, value: 1}
     - {post: cluster-variables/tenants/port, name: berths, value: 2}

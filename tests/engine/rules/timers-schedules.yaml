@@ -13,6 +13,7 @@
     - count: {p COMPLETED: 3}
 
 - rule: A cycle returns to its time of day after the clocks were put forward.
+  differs: Zeebe counts from the last due date (source only), so its schedule moves for good.
   model: |
     nightly: start cycle=R/2031-03-29T02:30:00+01:00[Europe/Berlin]/P1D
   steps:
@@ -21,6 +22,7 @@
     - records: {TIMER CREATED: {dueDate: $time:2031-03-31T02:30:00+02:00}}
 
 - rule: A new or reinstated version continues a dated cycle, even after a version without it.
+  differs: Zeebe starts another instance at once (source only). A deployment must not repeat scheduled work.
   model: *payroll
   steps:
     - clock: 2031-02-03T00:00:00Z
@@ -33,6 +35,7 @@
     - count: {p COMPLETED: 1}
 
 - rule: A past date starts one instance for all versions, until the process is deleted.
+  differs: Zeebe starts another instance at once (source only). A deployment must not repeat scheduled work.
   model: &launch "once: start date=2030-01-01T00:00:00Z"
   steps:
     - deploy: {other.bpmn: *launch}

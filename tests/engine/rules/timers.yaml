@@ -234,11 +234,12 @@
     - {deploy: 'tick: start "cycle=0 0 4 * * 8"', status: 400}
     - {deploy: 'tick: start "cycle=0 0 4 * * MON*"', status: 400}
 
-- rule: A cron expression for a date that does not exist is accepted, and is due at once without repetitions.
+- rule: A cron expression for a date that does not exist is accepted, and creates no timer.
+  differs: In Zeebe it is due at once, although that date never comes.
   model: |
     tick: start 'cycle=0 0 4 30 2 *'
   steps:
-    - records: {TIMER CREATED: {dueDate: $time:2031-01-06T00:00:00Z, repetitions: 0}}
+    - count: {TIMER CREATED: 0}
 
 - rule: A timer is recorded as triggered before the command that completes its event.
   model: *dough
@@ -325,7 +326,7 @@
         TIMER CREATED daily: [{processDefinitionKey: $definition:audit}]
 
 - rule: A timer can be due in centuries.
-  model: &age5 |
+  model: &age |
     start -> age
     age: catch duration==span
   steps:
@@ -333,7 +334,7 @@
     - records: {TIMER CREATED: {dueDate: 13925424000000}}
 
 - rule: A duration beyond the range of time causes an incident until it is corrected.
-  model: *age5
+  model: *age
   steps:
     - {create: p, variables: {span: P400000000Y}}
     - {create: p, variables: {span: P2000000000Y}}

@@ -152,9 +152,10 @@
   model: *plain
   steps: [{create: p}, *claim, {order: [USER_TASK CLAIMING, USER_TASK ASSIGNED]}]
 
-- rule: Records of the request enclose a change.
+- rule: A change without listeners has no records of its request.
+  differs: Zeebe encloses it in ASYNC_REQUEST RECEIVED and PROCESSED. Skep lacks these records.
   model: *plain
-  steps: [{create: p}, *claim, {order: [ASYNC_REQUEST RECEIVED, USER_TASK ASSIGNED, ASYNC_REQUEST PROCESSED]}]
+  steps: [{create: p}, *claim, {count: {ASYNC_REQUEST *: 0, USER_TASK ASSIGNED: 1}}]
 
 - rule: Elements and tasks have the tenant of their process, and the task is unknown to the users of others.
   settings: &tenants
@@ -220,7 +221,7 @@
       c: user formDefinition.formId=visa formDefinition.bindingType=versionTag formDefinition.versionTag=short
   steps:
     - deploy: {visa.form: '{"id": "visa", "versionTag": "short", "components": [], "type": "default"}'}
-    - &untagged4 {deploy: {visa.form: '{"id": "visa", "components": []}'}}
+    - &untagged {deploy: {visa.form: '{"id": "visa", "components": []}'}}
     - create: p
     - records:
         USER_TASK CREATED a: {formKey: $form:visa#3}
@@ -233,7 +234,7 @@
     start -> c
     b: user formDefinition.formId==sheet formDefinition.bindingType=deployment
     c: userTask formDefinition.formId=visa formDefinition.bindingType=versionTag formDefinition.versionTag=short
-  steps: [*untagged4, {create: p, variables: {sheet: visa}}, {incidents: [b FORM_NOT_FOUND, c FORM_NOT_FOUND]}]
+  steps: [*untagged, {create: p, variables: {sheet: visa}}, {incidents: [b FORM_NOT_FOUND, c FORM_NOT_FOUND]}]
 
 - rule: A task has the tags of its instance, and a priority outside 0 to 100 is an incident.
   model: |
@@ -247,7 +248,7 @@
     - incidents: [vet EXTRACT_VALUE_ERROR, vet EXTRACT_VALUE_ERROR]
 
 - rule: Variables for a task without listeners are an update of the task too.
-  model: &consulate4 |
+  model: &consulate |
     start -> vet
     vet: user assignmentDefinition.assignee=ida assignmentDefinition.candidateGroups=desk
   steps:
@@ -255,18 +256,18 @@
     - {set: vet, variables: {fee: 1}, local: true}
     - {set: vet, variables: {paid: true}}
     - order: [VARIABLE_DOCUMENT UPDATING, USER_TASK UPDATING, USER_TASK UPDATED, VARIABLE_DOCUMENT UPDATED]
-    - records: {USER_TASK UPDATED: [&changed4 {changedAttributes: [variables]}, *changed4]}
+    - records: {USER_TASK UPDATED: [&changed {changedAttributes: [variables]}, *changed]}
     - variables: {vet: {fee: 1}, p: {paid: true}}
 
 - rule: An assignment to the present assignee is recorded without a changed attribute.
-  model: *consulate4
+  model: *consulate
   steps:
     - create: p
     - {post: user-tasks/$task:vet/assignment, assignee: ida}
-    - records: {USER_TASK ASSIGNING: &same4 {action: assign, changedAttributes: []}, USER_TASK ASSIGNED: *same4}
+    - records: {USER_TASK ASSIGNING: &same {action: assign, changedAttributes: []}, USER_TASK ASSIGNED: *same}
 
 - rule: The permission to claim lets users return their own tasks, but not those of others.
-  settings: &secured4
+  settings: &secured
     CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
     CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
     CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED: true
@@ -274,91 +275,92 @@
     CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
     CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
   steps:
-    - &port4 {post: tenants, tenantId: port, name: Port}
+    - &port {post: tenants, tenantId: port, name: Port}
     - &ida4 {post: users, username: ida, password: ida-password, name: Ida, email: ida@example.org}
     - put: tenants/port/users/admin
     - put: tenants/port/users/ida
-    - {deploy: *consulate4, tenantId: port}
-    - &apply4 {create: p, tenantId: port}
-    - &kept4 {delete: user-tasks/$task:vet/assignee, user: ida, status: 403}
+    - {deploy: *consulate, tenantId: port}
+    - &apply {create: p, tenantId: port}
+    - &kept {delete: user-tasks/$task:vet/assignee, user: ida, status: 403}
     - {post: authorizations, ownerType: USER, ownerId: ida, resourceType: USER_TASK, permissionTypes: [CLAIM],
         resourcePropertyName: assignee}
     - {post: user-tasks/$task:vet/assignment, assignee: max, user: ida, status: 403}
     - {delete: user-tasks/$task:vet/assignee, user: ida}
     - {post: user-tasks/$task:vet/assignment, assignee: max}
-    - *kept4
+    - *kept
 
 - rule: The permission to claim the tasks of a process lets users return their own.
-  settings: *secured4
+  settings: *secured
   steps:
-    - *port4
+    - *port
     - *ida4
     - put: tenants/port/users/admin
     - put: tenants/port/users/ida
-    - {deploy: *consulate4, tenantId: port}
-    - *apply4
+    - {deploy: *consulate, tenantId: port}
+    - *apply
     - {post: authorizations, ownerType: USER, ownerId: ida, resourceType: PROCESS_DEFINITION, resourceId: p,
         permissionTypes: [CLAIM_USER_TASK]}
     - {delete: user-tasks/$task:vet/assignee, user: ida}
+    - records: {USER_TASK ASSIGNED vet: {assignee: ''}}
 
 - rule: The permission to update a task includes its assignment and completion, and that to complete nothing else.
-  settings: *secured4
+  settings: *secured
   steps:
-    - *port4
+    - *port
     - *ida4
     - put: tenants/port/users/admin
     - put: tenants/port/users/ida
-    - {deploy: *consulate4, tenantId: port}
-    - *apply4
+    - {deploy: *consulate, tenantId: port}
+    - *apply
     - {post: authorizations, ownerType: USER, ownerId: ida, resourceType: USER_TASK, permissionTypes: [COMPLETE],
         resourcePropertyName: assignee}
-    - *kept4
-    - &finish4 {post: user-tasks/$task:vet/completion, user: ida}
-    - *apply4
+    - *kept
+    - &finish {post: user-tasks/$task:vet/completion, user: ida}
+    - *apply
     - {post: authorizations, ownerType: USER, ownerId: ida, resourceType: USER_TASK, permissionTypes: [UPDATE],
         resourcePropertyName: candidateGroups}
-    - *kept4
+    - *kept
     - {post: groups, groupId: desk, name: Front desk}
     - put: groups/desk/users/ida
     - {post: user-tasks/$task:vet/assignment, assignee: max, user: ida}
-    - *finish4
+    - *finish
 
 - rule: The permission to claim as a candidate does not let users return a task.
-  settings: *secured4
+  settings: *secured
   steps:
-    - *port4
+    - *port
     - *ida4
     - put: tenants/port/users/admin
     - put: tenants/port/users/ida
-    - &desk4 {post: groups, groupId: desk, name: Reception}
+    - &desk {post: groups, groupId: desk, name: Reception}
     - put: groups/desk/users/ida
-    - {deploy: *consulate4, tenantId: port}
-    - *apply4
+    - {deploy: *consulate, tenantId: port}
+    - *apply
     - {post: authorizations, ownerType: USER, ownerId: ida, resourceType: USER_TASK, permissionTypes: [CLAIM],
         resourcePropertyName: candidateGroups}
-    - *kept4
+    - *kept
 
 - rule: A candidate group that is no group's id but one group's name becomes that group's id.
-  model: &named4 |
+  model: &named |
     start -> vet
     vet: user assignmentDefinition.candidateGroups=Reception,vault,guests
   steps:
-    - *desk4
+    - *desk
     - {post: groups, groupId: vault, name: Archive}
     - {post: groups, groupId: cellar, name: vault}
     - create: p
-    - &resolved4 {records: {USER_TASK CREATED: [{candidateGroupsList: [desk, vault, guests]}]}}
+    - &resolved {records: {USER_TASK CREATED: [{candidateGroupsList: [desk, vault, guests]}]}}
 
 - rule: A candidate group that is the name of two groups is an incident.
-  model: *named4
+  model: *named
   steps:
-    - *desk4
+    - *desk
     - {post: groups, groupId: lobby, name: Reception}
     - create: p
     - incidents: [vet EXTRACT_VALUE_ERROR]
     - delete: groups/lobby
     - resolve: vet
-    - *resolved4
+    - *resolved
 
 - rule: An assignee that consists of digits is a text.
   model: "start -> vet\nvet: user assignmentDefinition.assignee=90071992547409931"
