@@ -284,6 +284,11 @@ zeebe:
     drill: false
     # Start a data directory that has run as a drill as an ordinary broker, with everything that the drill did. Set it for one start only.
     acceptDrillData: false
+    experimental:
+      engine:
+        caches:
+          # Whether a candidate group of a new user task that is the name of a group, and no group's id, is stored as that group's id. The same on all brokers.
+          candidateGroupNameResolution: true
     # Time zone in which cron timers and intervals of days, weeks, months and years are counted, such as Europe/Berlin; the same on all brokers. If not given, that of the machine: TZ, then /etc/localtime.
     timeZone:
     experimental:
@@ -543,31 +548,6 @@ camunda:
       job:
         # Whether the record JOB COMPLETED has the variables of the worker, as up to Zeebe 8.9. The record of the command always has them.
         includeVariablesInJobCompletedEvent: false
-zeebe:
-  broker:
-    experimental:
-      engine:
-        caches:
-          # Whether a candidate group of a new user task that is the name of exactly one group, and no group's id, is stored as that group's id. The same on all brokers.
-          candidateGroupNameResolution: true
-    # Exporters of the record stream, each under an id of your choice; none is configured. docs/guides/exporters.md explains them.
-    # In the environment: ZEEBE_BROKER_EXPORTERS_FILE_CLASSNAME, ZEEBE_BROKER_EXPORTERS_FILE_ARGS_DIRECTORY and so on.
-    # exporters:
-    #   file:
-    #     className: JsonLinesExporter
-    #     args:
-    #       # Directory of the files; made if it does not exist. There is no default.
-    #       directory: exports
-    #       # Size after which another file is begun.
-    #       maxFileSize: 16MB
-    #       # Files kept for each partition, the latest ones; 0 for all.
-    #       maxFiles: 0
-    #       # How often what was exported is made durable, after which the log may let it go.
-    #       flushInterval: 1s
-    #       # Record types and value types that are exported, separated by commas, such as EVENT and JOB,INCIDENT; all if not given.
-    #       recordTypes:
-    #       valueTypes:
-camunda:
   processInstanceCreation:
     # Whether a process instance is refused whose business id another active instance of the process has. The same on all brokers.
     businessIdUniquenessEnabled: false

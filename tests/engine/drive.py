@@ -64,7 +64,9 @@ class Driver:
         if "conditionalEventDefinition" in kinds:
             found = [Action(name, -1, "conditionals/evaluation", data)]
         if not any(kind.endswith("EventDefinition") for kind in kinds):
-            found = [Action(name, -1, "process-instances", data | {"processDefinitionId": self.parents[start].get("id")})]
+            found = [
+                Action(name, -1, "process-instances", data | {"processDefinitionId": self.parents[start].get("id")})
+            ]
         # A timer with a past date has fired by itself.
         for action in found[:1]:
             self.send(action)
@@ -92,7 +94,9 @@ class Driver:
             yield Action(f"incident of {value['elementId']}", value["variableScopeKey"], path, {})
         for record in self.broker.open("USER_TASK", "CREATED", "COMPLETING", "CANCELING"):
             if record["intent"].endswith("ED"):
-                yield Action(record["value"]["elementId"], record["key"], f"user-tasks/{record['key']}/completion", data)
+                yield Action(
+                    record["value"]["elementId"], record["key"], f"user-tasks/{record['key']}/completion", data
+                )
         for record in self.broker.open_jobs():
             key, name, kind = record["key"], record["value"]["elementId"], record["value"]["jobKind"]
             end = {"result": {"type": "adHocSubProcess", "isCompletionConditionFulfilled": True}}
@@ -158,7 +162,9 @@ class Driver:
         roots = [record["key"] for record in self.broker.active_elements() if record["value"]["flowScopeKey"] < 0]
         if any(self.broker.require("GET", f"/v2/process-instances/{key}/waiting-joins")["items"] for key in roots):
             return "a join waits for a path that was not taken"
-        raise Failure(f"nothing can continue {[record['value']['elementId'] for record in self.broker.active_elements()]}")
+        raise Failure(
+            f"nothing can continue {[record['value']['elementId'] for record in self.broker.active_elements()]}"
+        )
 
 
 def is_flow_node(element: Element) -> bool:

@@ -63,7 +63,9 @@ def history(broker: Broker) -> list[str]:
 
 
 def kind_of(text: str) -> str:
-    return re.sub(r"(?s)'(?![A-Z_\[\], ]+')[^']*'|('[^']*')", lambda quoted: quoted[1] or "…", text).split("\n")[0][:170]
+    return re.sub(r"(?s)'(?![A-Z_\[\], ]+')[^']*'|('[^']*')", lambda quoted: quoted[1] or "…", text).split("\n")[0][
+        :170
+    ]
 
 
 def explore(broker: Broker, content: bytes, seed: int, report: Report) -> None:
@@ -98,7 +100,9 @@ def explore(broker: Broker, content: bytes, seed: int, report: Report) -> None:
             driver, steps = run(start, number, None)
             report.endings[kind_of(driver.ending())] += 1
             report.notes.update(f"refused: {kind_of(text)}" for text in driver.refusals)
-            report.notes.update({"incident " + one["value"]["errorType"] for one in broker.events("INCIDENT", "CREATED")})
+            report.notes.update(
+                {"incident " + one["value"]["errorType"] for one in broker.events("INCIDENT", "CREATED")}
+            )
             expected = history(broker)
             run(start, number, steps // 2)
             for plain, restored in itertools.zip_longest(expected, history(broker)):

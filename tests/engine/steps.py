@@ -114,7 +114,9 @@ class Run:
             raise Failure(f"there is no {reference}")
         record = found[int(number or 0) - 1]
         if field:
-            later = (other for other in reversed(self.select(record["valueType"] + " *")) if other["key"] == record["key"])
+            later = (
+                other for other in reversed(self.select(record["valueType"] + " *")) if other["key"] == record["key"]
+            )
             return Key(next(later)["value"][field])
         return Key(record["key"])
 

@@ -338,6 +338,8 @@ intents! {
     AgentHistory = 72, "AGENT_HISTORY", AgentHistoryIntent {
         Created = 0 "CREATED" event, Committed = 1 "COMMITTED" event, Discarded = 2 "DISCARDED" event,
     }
+    /// An element of a process version that is an AI agent.
+    AgentDefinition = 248, "AGENT_DEFINITION", AgentDefinitionIntent { Created = 0 "CREATED" event, Deleted = 1 "DELETED" event }
     /// A file that a client has uploaded. Zeebe has no such value type.
     Document = 77, "DOCUMENT", DocumentIntent {
         Append = 0 "APPEND" command, Appended = 1 "APPENDED" event, Create = 2 "CREATE" command, Created = 3 "CREATED" event,

@@ -46,6 +46,7 @@ const fn level_of_value_type(value_type: ValueType) -> FeatureLevel {
         V::Identity | V::User | V::Group | V::Role | V::Tenant | V::MappingRule | V::Authorization
         | V::Document | V::Purge | V::AgentInstance | V::AgentHistory => FeatureLevel::V3,
         V::TimerUpdate | V::RetryBackoff => Feature::WaitManagement.level(),
+        V::AgentDefinition => Feature::FullerRecords.level(),
         V::Scale => Feature::ClusterScaling.level(),
     }
 }

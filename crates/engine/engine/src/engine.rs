@@ -576,7 +576,7 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
         Of::MessageStartEventSubscription(_) | Of::Variable(_) | Of::Escalation(_)
         | Of::SignalSubscription(_) | Of::CompensationSubscription(_) | Of::Error(_)
         | Of::ProcessInstanceResult(_) | Of::Form(_) | Of::Resource(_) | Of::RuntimeInstruction(_)
-        | Of::AgentHistory(_) | Of::User(_) | Of::Group(_) | Of::Role(_) | Of::Tenant(_)
+        | Of::AgentDefinition(_) | Of::AgentHistory(_) | Of::User(_) | Of::Group(_) | Of::Role(_) | Of::Tenant(_)
         | Of::MappingRule(_) | Of::Authorization(_) | Of::AsyncRequest(_) | Of::ProcessEvent(_)
         | Of::Decision(_) | Of::DecisionRequirements(_) => {
             let reason = format!("{} is not a command", command.intent.name());

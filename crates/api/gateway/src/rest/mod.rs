@@ -280,11 +280,7 @@ async fn serve(
             query: uri.query().unwrap_or_default().to_owned(),
             headers: head.headers,
         };
-        let response = handler(asked, body, stream).await?;
-        match fields {
-            Some(fields) => Box::pin(fields.limit(response)).await,
-            None => Ok(response),
-        }
+        standard_fields::limit(fields, handler(asked, body, stream).await?).await
     };
     let mut response = answered
         .await

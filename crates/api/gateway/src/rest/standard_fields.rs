@@ -68,26 +68,29 @@ pub(super) fn wanted(
     }))
 }
 
-impl Fields {
-    /// Removes the other fields from a successful response.
-    pub(super) async fn limit(&self, response: Response) -> Result<Response, Problem> {
-        if !response.status().is_success() {
-            return Ok(response);
-        }
-        let (mut head, body) = response.into_parts();
-        // These routes build their responses in memory, within their own limits.
-        let body = to_bytes(body, usize::MAX).await.map_err(|error| {
-            Problem::of_http(StatusCode::INTERNAL_SERVER_ERROR, error.to_string())
-        })?;
-        head.headers.remove(header::CONTENT_LENGTH);
-        let body = match serde_json::from_slice(&body).and_then(|json| self.select(json)) {
-            Ok(json) => Body::from(String::from(Box::<str>::from(json))),
-            // There is no content.
-            Err(_) => Body::from(body),
-        };
-        Ok(Response::from_parts(head, body))
-    }
+/// Removes the other fields from a successful response.
+pub(super) async fn limit(
+    fields: Option<&Fields>,
+    response: Response,
+) -> Result<Response, Problem> {
+    let Some(fields) = fields.filter(|_| response.status().is_success()) else {
+        return Ok(response);
+    };
+    let (mut head, body) = response.into_parts();
+    // These routes build their responses in memory, within their own limits.
+    let body = to_bytes(body, usize::MAX)
+        .await
+        .map_err(|error| Problem::of_http(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()))?;
+    head.headers.remove(header::CONTENT_LENGTH);
+    let body = match serde_json::from_slice(&body).and_then(|json| fields.select(json)) {
+        Ok(json) => Body::from(String::from(Box::<str>::from(json))),
+        // There is no content.
+        Err(_) => Body::from(body),
+    };
+    Ok(Response::from_parts(head, body))
+}
 
+impl Fields {
     /// Values keep their text, so that numbers in variables keep their digits.
     fn select(&self, json: &RawValue) -> serde_json::Result<Box<RawValue>> {
         match json.get().bytes().next().filter(|_| !self.0.is_empty()) {

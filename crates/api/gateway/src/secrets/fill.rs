@@ -137,14 +137,22 @@ fn with_secrets(
     Ok(out)
 }
 
-/// Where the value is to which a JSON pointer leads, if that goes through objects only.
+/// Where the value is to which a JSON pointer leads.
 fn range_of(json: &str, pointer: &str) -> Option<Range<usize>> {
     let mut range = 0..json.len();
     for key in pointer.split('/').skip(1) {
         let key = key.replace("~1", "/").replace("~0", "~");
         let object = &json[range.clone()];
-        let entries: HashMap<String, &RawValue> = serde_json::from_str(object).ok()?;
-        let value = entries.get(&key)?.get();
+        let value = match object.starts_with('[') {
+            true => serde_json::from_str::<Vec<&RawValue>>(object)
+                .ok()?
+                .get(key.parse::<usize>().ok()?)?
+                .get(),
+            false => serde_json::from_str::<HashMap<String, &RawValue>>(object)
+                .ok()?
+                .get(&key)?
+                .get(),
+        };
         let start = range.start + (value.as_ptr() as usize - object.as_ptr() as usize);
         range = start..start + value.len();
     }

@@ -45,6 +45,38 @@ pub struct AgentInstance {
     /// Only in UPDATED: what the report has set, by Zeebe's names.
     #[prost(string, repeated, tag = "14")]
     pub changed_attributes: Vec<String>,
+    /// Version of its process; 0 if it was not recorded.
+    #[prost(int32, tag = "15")]
+    pub version: i32,
+    /// Version tag of its process.
+    #[prost(string, tag = "16")]
+    pub version_tag: String,
+}
+
+/// An element of a process version that is an AI agent. It is not stored.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct AgentDefinition {
+    /// Its type, as the REST API names it.
+    #[prost(string, tag = "1")]
+    pub agent_type: String,
+    /// The name of its element, or else the id.
+    #[prost(string, tag = "2")]
+    pub name: String,
+    /// Its element.
+    #[prost(string, tag = "3")]
+    pub element_id: String,
+    /// Process id.
+    #[prost(string, tag = "4")]
+    pub bpmn_process_id: String,
+    /// Process definition.
+    #[prost(int64, tag = "5")]
+    pub process_definition_key: i64,
+    /// Version of the process.
+    #[prost(int32, tag = "6")]
+    pub version: i32,
+    /// Version tag of the process.
+    #[prost(string, tag = "7")]
+    pub version_tag: String,
 }
 
 /// How an agent is set up. In a history item, an empty field leaves the setting unchanged.

@@ -135,6 +135,6 @@ record_values! {
     ClusterVariable(ClusterVariable), Expression(Expression), SecretReference(SecretReference),
     AsyncRequest(AsyncRequest), GlobalListener(GlobalListener), GlobalListenerBatch(GlobalListenerBatch),
     TimerUpdate(TimerUpdate), RetryBackoff(RetryBackoff), Scale(Scale),
-    AgentInstance(AgentInstance), AgentHistory(AgentHistory), Identity(Identity);
+    AgentDefinition(AgentDefinition), AgentInstance(AgentInstance), AgentHistory(AgentHistory), Identity(Identity);
     User, Group, Role, Tenant, MappingRule, Authorization: Box<IdentityEntry>
 }

@@ -124,7 +124,7 @@ pub(super) fn of(command: &Command) -> Rule<'_> {
             Rule(Scope::Cluster, Need::BatchUpdate(Key(it.batch_operation_key)))
         }
 
-        Of::AgentHistory(_) | Of::AgentInstance(_) | Of::AsyncRequest(_)
+        Of::AgentDefinition(_) | Of::AgentHistory(_) | Of::AgentInstance(_) | Of::AsyncRequest(_)
         | Of::BatchOperationChunk(_) | Of::BatchOperationExecution(_)
         | Of::BatchOperationPartitionLifecycle(_) | Of::BufferedCommand(_) | Of::Checkpoint(_)
         | Of::Clock(_) | Of::CommandDistribution(_) | Of::CompensationSubscription(_)

@@ -1,11 +1,71 @@
 //! How agent instances follow their jobs and their process instance. They never affect the flow.
 
 use skep_protocol::values::{self, AgentInstance};
-use skep_protocol::{AgentHistoryIntent, AgentInstanceIntent, Command, Key};
+use skep_protocol::{
+    AgentDefinitionIntent, AgentHistoryIntent, AgentInstanceIntent, Command, Feature, Key,
+};
 
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 use crate::tables::agents::{Agents, Reporter};
+
+/// Writes an event for each agent of a process definition.
+pub(crate) fn record_definitions(
+    p: &mut Processing,
+    definition: Key,
+    intent: AgentDefinitionIntent,
+) -> Result<()> {
+    if !p.supports(Feature::FullerRecords) {
+        return Ok(());
+    }
+    let Some(process) = p.definitions.process(p.txn, definition)? else {
+        return Ok(());
+    };
+    for element in &process.elements {
+        let agent_type = match element.job().and_then(|job| job.agent_type.as_deref()) {
+            None => continue,
+            Some("aiAgentTask") => "AI_AGENT_TASK",
+            Some("aiAgentSubProcess") => "AI_AGENT_SUB_PROCESS",
+            Some(_) => "EXTERNAL_AGENT",
+        };
+        let value = values::AgentDefinition {
+            agent_type: agent_type.to_owned(),
+            name: element.name.as_ref().unwrap_or(&element.id).to_string(),
+            element_id: element.id.to_string(),
+            bpmn_process_id: process.id.to_string(),
+            process_definition_key: definition.0,
+            version: process.version,
+            version_tag: process
+                .version_tag
+                .as_deref()
+                .unwrap_or_default()
+                .to_owned(),
+        };
+        p.event(
+            Key(values::agent_definition_key(definition.0, &element.id)),
+            intent,
+            value,
+        );
+    }
+    Ok(())
+}
+
+/// Gives an agent the definition of its process instance.
+pub(crate) fn set_process(p: &mut Processing, agent: &mut AgentInstance) -> Result<()> {
+    let process = p
+        .existing_instance(Key(agent.process_instance_key))?
+        .process;
+    agent.process_definition_key = process.key.0;
+    if p.supports(Feature::FullerRecords) {
+        agent.version = process.version;
+        agent.version_tag = process
+            .version_tag
+            .as_deref()
+            .unwrap_or_default()
+            .to_owned();
+    }
+    Ok(())
+}
 
 /// Stores an agent and writes its event.
 pub(crate) fn save(p: &mut Processing, intent: AgentInstanceIntent, agent: AgentInstance) {
@@ -82,7 +142,7 @@ pub(crate) fn instance_migrated(
         if let Some(mapping) = mappings.find(|one| one.source_element_id == agent.element_id) {
             agent.element_id.clone_from(&mapping.target_element_id);
         }
-        agent.process_definition_key = migration.target_process_definition_key;
+        set_process(p, &mut agent)?;
         save(p, AgentInstanceIntent::Migrated, agent);
     }
     Ok(())
@@ -98,7 +158,7 @@ pub(crate) fn restore(
     agent.former_keys.push(agent.agent_instance_key);
     agent.agent_instance_key = p.next_key()?.0;
     agent.process_instance_key = instance.key.0;
-    agent.process_definition_key = instance.process.key.0;
+    set_process(p, &mut agent)?;
     agent.element_instance_key = Key::NONE.0;
     agent.element_instance_keys.clear();
     save(p, AgentInstanceIntent::Created, agent);

@@ -12,11 +12,11 @@
 
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{
-    Command, DecisionIntent, DecisionRequirementsIntent, FormIntent, Key, ProcessIntent, Rejection,
-    ResourceIntent, values,
+    AgentDefinitionIntent, Command, DecisionIntent, DecisionRequirementsIntent, FormIntent, Key,
+    ProcessIntent, Rejection, ResourceIntent, values,
 };
 
-use crate::behaviours::{channel, deployments, timer_starts};
+use crate::behaviours::{agents, channel, deployments, timer_starts};
 use crate::definitions::Definition;
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
@@ -141,6 +141,8 @@ fn remove_process(p: &mut Processing, process: values::Process) -> Result<()> {
     if process.drains {
         p.event(key, ProcessIntent::Deleting, process.clone());
     }
+    agents::record_definitions(p, key, AgentDefinitionIntent::Deleted)?;
+    p.definitions.forget(key);
     processes::delete(p.txn, key);
     release(p, Key(process.deployment_key), &process.resource_name)?;
     p.event(key, ProcessIntent::Deleted, process.clone());
@@ -164,7 +166,6 @@ pub(crate) fn instance_ended(p: &mut Processing, instance: &ElementInstance) -> 
         return Ok(());
     }
     if let Some(process) = processes::get(p.txn, definition.key)? {
-        p.definitions.forget(definition.key);
         remove_process(p, process)?;
     }
     Ok(())

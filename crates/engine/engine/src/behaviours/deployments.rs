@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 
 use skep_protocol::{
-    DecisionIntent, DecisionRequirementsIntent, FormIntent, Key, ProcessIntent, ResourceIntent,
-    values,
+    AgentDefinitionIntent, DecisionIntent, DecisionRequirementsIntent, FormIntent, Key,
+    ProcessIntent, ResourceIntent, values,
 };
 use skep_state::{Read, StateError};
 
 use crate::behaviours::{
-    condition_starts, forms as form_behaviour, linked_resources, message_starts, signals,
+    agents, condition_starts, forms as form_behaviour, linked_resources, message_starts, signals,
     timer_starts, timers,
 };
 use crate::processing::{Processing, Result};
@@ -135,7 +135,7 @@ fn keep_process(
     definition.resource = content(new, &process.resource_name).to_vec();
     let key = Key(process.process_definition_key);
     p.event(key, ProcessIntent::Created, definition);
-    Ok(())
+    agents::record_definitions(p, key, AgentDefinitionIntent::Created)
 }
 
 fn keep_requirements(

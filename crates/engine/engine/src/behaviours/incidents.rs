@@ -17,6 +17,8 @@ pub(crate) struct Failure {
     pub error_type: IncidentErrorType,
     /// Description of the problem.
     pub message: String,
+    /// The scope whose variables need repair, if that is not the element instance itself.
+    pub variable_scope: Option<Key>,
 }
 
 /// Why a step ends early.
@@ -37,12 +39,23 @@ impl From<StateError> for Stop {
     }
 }
 
+impl Stop {
+    /// Names the scope whose variables need repair.
+    pub fn in_scope(mut self, scope: Key) -> Stop {
+        if let Stop::Incident(failure) = &mut self {
+            failure.variable_scope = Some(scope);
+        }
+        self
+    }
+}
+
 impl Failure {
     /// Creates a failure.
     pub fn new(error_type: IncidentErrorType, message: impl Into<String>) -> Failure {
         Failure {
             error_type,
             message: message.into(),
+            variable_scope: None,
         }
     }
 
@@ -85,7 +98,7 @@ pub(crate) fn raise(
         element_id: instance.element().id.to_string(),
         element_instance_key: instance.key.0,
         job_key: job_key.0,
-        variable_scope_key: instance.key.0,
+        variable_scope_key: failure.variable_scope.unwrap_or(instance.key).0,
     };
     if incidents::of_owner(p.txn, incidents::owner(&incident))?.is_some() {
         return Ok(());

@@ -302,7 +302,17 @@ fn collect_output(
     };
     let output = expressions::evaluate(p, repetition.key, expression)?;
     let index = repetition.repetition.counter as usize - 1;
-    let output = output.value.to_json();
+    store_output(p, body, name, index, output.value.to_json())
+        .map_err(|stop| stop.in_scope(body.key))
+}
+
+fn store_output(
+    p: &mut Processing,
+    body: &ElementInstance,
+    name: &str,
+    index: usize,
+    output: String,
+) -> Step<()> {
     let before = tables::variables::get_unassembled(p.txn, body.key, name)?;
     let Some(before) = before else {
         return Err(unusable(name, index, NO_LIST));

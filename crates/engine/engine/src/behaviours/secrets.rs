@@ -60,8 +60,7 @@ fn of_variable(
     Ok(())
 }
 
-/// References in the texts of a value, each with its place. What stands in a list is left out: no
-/// place leads there.
+/// References in the texts of a value, each with its place.
 pub(crate) fn in_value(value: &Value) -> Vec<SecretPlace> {
     let mut found = Vec::new();
     let mut open = vec![(String::new(), value)];
@@ -78,9 +77,18 @@ pub(crate) fn in_value(value: &Value) -> Vec<SecretPlace> {
                 let entries = context.entries().iter();
                 open.extend(entries.map(|(key, value)| (format!("{path}{}", pointer(key)), value)));
             }
+            Value::List(_) => open.extend(
+                value
+                    .as_list()
+                    .into_iter()
+                    .flatten()
+                    .enumerate()
+                    .map(|(at, item)| (format!("{path}/{at}"), item)),
+            ),
             _ => {}
         }
     }
-    found.sort_by(|a, b| a.path.cmp(&b.path));
+    found.sort_by(|a, b| (&a.path, &a.name).cmp(&(&b.path, &b.name)));
+    found.dedup();
     found
 }

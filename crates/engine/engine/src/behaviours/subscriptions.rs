@@ -122,7 +122,7 @@ pub(crate) fn defer(p: &mut Processing, scope: &ElementInstance) -> Step<()> {
 pub(crate) fn open_deferred(p: &mut Processing, scope: Key) -> Step<()> {
     let scope = p.existing_instance(scope)?;
     if scope.subscribes_later {
-        open(p, &scope)?;
+        open(p, &scope).map_err(|stop| stop.in_scope(scope.key))?;
         p.instances
             .change(scope.key, |scope| scope.subscribes_later = false);
     }

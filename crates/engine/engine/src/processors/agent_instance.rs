@@ -73,6 +73,7 @@ fn report(
         reporter.lease_token.clone_from(&report.job_lease_token);
     }
     agent.element_instance_key = element.key.0;
+    agents::set_process(p, &mut agent)?;
     let (status, usage) = (agent.status.clone(), agent.usage);
     if !report.status.is_empty() {
         agent.status.clone_from(&report.status);
@@ -112,6 +113,31 @@ fn report(
     };
     p.respond(Key(reporter.agent), event, response);
     Ok(Ok(()))
+}
+
+/// An agent outlives a retry of its job, so its first configuration must too. Returns the number of
+/// committed items.
+fn commit_configuration(
+    p: &mut Processing,
+    table: Agents,
+    report: &AgentInstance,
+    results: &[AgentHistory],
+) -> Result<u32> {
+    let mut count = 0;
+    for (item, result) in report.history.iter().zip(results) {
+        if item.role == "CONFIGURATION"
+            && let Some(item) =
+                table.commit_one(p.txn, report.element_instance_key, result.history_item_key)?
+        {
+            count += 1;
+            p.event(
+                Key(item.history_item_key),
+                AgentHistoryIntent::Committed,
+                item,
+            );
+        }
+    }
+    Ok(count)
 }
 
 /// The settings in the new items of a report.

@@ -100,7 +100,8 @@ fn modify(
     terminated: &[Key],
 ) -> Step<()> {
     modified.process_instance_key = root.key.0;
-    let ancestors = activation::execute(p, activations)?;
+    let mut later = Vec::new();
+    let ancestors = activation::execute(p, activations, &mut later)?;
     for (instruction, scopes) in modified.activate_instructions.iter_mut().zip(ancestors) {
         instruction.ancestor_scope_keys = scopes;
     }
@@ -112,5 +113,9 @@ fn modify(
     let intent = ProcessInstanceModificationIntent::Modified;
     p.event(command.key, intent, modified.clone());
     p.respond(command.key, intent, modified);
-    Ok(termination::execute(p, &named, terminated)?)
+    termination::execute(p, &named, terminated)?;
+    for activation in later {
+        p.follow_up(activation);
+    }
+    Ok(())
 }

@@ -1,10 +1,26 @@
 //! Runs of AI agents and their conversation history.
 
 use skep_protocol::values::{
-    AgentConfiguration, AgentHistory, AgentInstance, agent_definition_key,
+    AgentConfiguration, AgentDefinition, AgentHistory, AgentInstance, agent_definition_key,
 };
 
 use super::writer::Object;
+
+pub(super) fn definition(object: &mut Object<'_>, value: &AgentDefinition) {
+    object
+        .number(
+            "agentDefinitionKey",
+            agent_definition_key(value.process_definition_key, &value.element_id),
+        )
+        .text("agentType", &value.agent_type)
+        .text("name", &value.name)
+        .text("elementId", &value.element_id)
+        .text("bpmnProcessId", &value.bpmn_process_id)
+        .number("processDefinitionKey", value.process_definition_key)
+        .number("processDefinitionVersion", value.version)
+        .text("processDefinitionVersionTag", &value.version_tag)
+        .tenant();
+}
 
 pub(super) fn instance(object: &mut Object<'_>, value: &AgentInstance) {
     let definition = match value.process_definition_key {
@@ -22,6 +38,8 @@ pub(super) fn instance(object: &mut Object<'_>, value: &AgentInstance) {
         .text("elementId", &value.element_id)
         .optional("processInstanceKey", value.process_instance_key)
         .optional("processDefinitionKey", value.process_definition_key)
+        .optional("processDefinitionVersion", i64::from(value.version))
+        .text("processDefinitionVersionTag", &value.version_tag)
         .text("status", &value.status)
         .optional("jobKey", value.job_key)
         .text("jobLeaseToken", &value.job_lease_token)

@@ -140,6 +140,7 @@ fn put_value(object: &mut Object<'_>, value: &RecordValue, key: Key) {
         RecordValue::DecisionRequirements(value) => decision::requirements(object, value),
         RecordValue::DecisionEvaluation(value) => decision::evaluation(object, value, key),
         RecordValue::AgentInstance(value) => agent::instance(object, value),
+        RecordValue::AgentDefinition(value) => agent::definition(object, value),
         RecordValue::AgentHistory(value) => agent::history(object, value),
         RecordValue::Document(value) => document::document(object, value),
         RecordValue::Form(value) => form::form(object, value),

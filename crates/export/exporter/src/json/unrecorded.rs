@@ -46,9 +46,7 @@ pub(super) fn put(object: &mut Object<'_>, value_type: V) {
             .text("decisionDefinitionId", ""),
         V::AsyncRequest => object.number("batchOperationReference", -1),
         V::GlobalListener => object.number("configKey", -1),
-        V::AgentInstance => object
-            .number("processDefinitionVersion", -1)
-            .text("processDefinitionVersionTag", ""),
+
         V::Checkpoint => object.number("firstLogPosition", -1),
         _ => object,
     };

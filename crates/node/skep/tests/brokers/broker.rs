@@ -367,3 +367,15 @@ fn broker_is_not_ready_before_it_listens_to_clients() {
     TcpStream::connect(place.variable("ZEEBE_ADDRESS")).unwrap();
     TcpStream::connect(("127.0.0.1", rest)).unwrap();
 }
+
+#[test]
+fn tls_client_gets_a_plaintext_answer_from_the_plaintext_port() {
+    use std::io::{Read, Write};
+    let place = Place::without_store(1);
+    let _broker = place.start();
+    let mut stream = std::net::TcpStream::connect(place.variable("ZEEBE_ADDRESS")).unwrap();
+    stream.write_all(&[0x16; 512]).unwrap();
+    let mut frame = [0; 9];
+    stream.read_exact(&mut frame).unwrap();
+    assert_eq!(frame[3], 4, "the type of HTTP/2's SETTINGS");
+}

@@ -36,6 +36,7 @@ mod distribution;
 mod documents;
 mod dry_runs;
 mod encrypted;
+mod engine_rules;
 mod exporter;
 mod failover;
 mod feature_level;

@@ -3,6 +3,8 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
 use serde_json::{Value, json};
+use skep_gateway::proto::StreamActivatedJobsRequest;
+use skep_gateway::proto::gateway_client::GatewayClient;
 
 use crate::common::cluster::Cluster;
 use crate::common::{Place, Running, SKEP, request};
@@ -59,4 +61,27 @@ fn pollers_of_all_gateways_are_listed_by_each() {
         page["warnings"],
         json!(["Broker 1 did not answer, so its pollers are missing."])
     );
+}
+
+#[tokio::test]
+async fn open_job_streams_are_listed() {
+    let place = Place::without_store(1);
+    let _broker = place.start();
+    let address = format!("http://{}", place.variable("ZEEBE_ADDRESS"));
+    let channel = tonic::transport::Endpoint::from_shared(address).unwrap();
+    let mut client = GatewayClient::new(channel.connect().await.unwrap());
+    let request = StreamActivatedJobsRequest {
+        r#type: "pay".to_owned(),
+        worker: "till".to_owned(),
+        timeout: 1_500,
+        ..Default::default()
+    };
+    let _stream = client.stream_activated_jobs(request).await.unwrap();
+    let listed: Value = serde_json::from_str(&place.get("/actuator/jobstreams/remote").1).unwrap();
+    assert_eq!(listed[0]["jobType"], "pay");
+    assert_eq!(
+        listed[0]["metadata"],
+        json!({"worker": "till", "timeout": "PT1.5S", "fetchVariables": []})
+    );
+    assert_eq!(listed[0]["consumers"][0]["receiver"], "0");
 }

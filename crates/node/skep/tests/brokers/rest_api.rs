@@ -329,3 +329,31 @@ fn unknown_batch_operation_is_not_found() {
         assert_eq!((status, &problem["title"]), (404, &json!("NOT_FOUND")));
     }
 }
+
+#[test]
+fn strict_clients_get_only_the_standard_fields() {
+    use std::io::{Read, Write};
+    let mut place = Place::without_store(1);
+    let port = place.serve_rest();
+    let _broker = place.start();
+    crate::common::orders::deploy(&place);
+    crate::common::orders::create(&place, 1);
+    let go = "User-Agent: OpenAPI-Generator/1.0.0/go";
+    for (headers, has_additions) in [
+        ("User-Agent: curl", true),
+        ("Skep-Strict-Fields: true", false),
+        (go, false),
+        (&format!("{go}\r\nSkep-Strict-Fields: false"), true),
+    ] {
+        let mut stream = std::net::TcpStream::connect(("127.0.0.1", port)).unwrap();
+        write!(stream, "POST /v2/jobs/search HTTP/1.0\r\n{headers}\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{{}}").unwrap();
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).unwrap();
+        assert!(answer.contains("jobKey"), "{answer}");
+        assert_eq!(
+            answer.contains("backoffEndTime"),
+            has_additions,
+            "{headers}"
+        );
+    }
+}

@@ -215,8 +215,13 @@ fn documents(
     Ok(documents)
 }
 
-/// Activates the elements. Returns the keys of the scopes around each, outermost first.
-pub(super) fn execute(p: &mut Processing, plan: Plan) -> Step<Vec<Vec<i64>>> {
+/// Creates the element instances, and adds the commands that activate them to `later`.
+/// Returns the keys of the scopes around each, outermost first.
+pub(super) fn execute(
+    p: &mut Processing,
+    plan: Plan,
+    later: &mut Vec<Command>,
+) -> Step<Vec<Vec<i64>>> {
     // Created scopes, by their parent scope and element.
     let mut created: BTreeMap<(Key, ElementIndex), Key> = BTreeMap::new();
     let mut ancestors = Vec::new();
@@ -259,7 +264,12 @@ pub(super) fn execute(p: &mut Processing, plan: Plan) -> Step<Vec<Vec<i64>>> {
             keys.push(entered.0);
             scope = entered;
         }
-        begin(p, scope, *target, take(&mut activation.documents, *target))?;
+        later.push(begin(
+            p,
+            scope,
+            *target,
+            take(&mut activation.documents, *target),
+        )?);
         ancestors.push(keys);
     }
     Ok(ancestors)
@@ -296,24 +306,23 @@ fn merge(
     Ok(())
 }
 
-/// Creates the element instance at once, so that it can have variables, and schedules its
+/// Creates the element instance at once, so that it can have variables, and returns its
 /// activation.
 fn begin(
     p: &mut Processing,
     scope: Key,
     element: ElementIndex,
     documents: Vec<Document>,
-) -> Result<()> {
+) -> Result<Command> {
     let scope = p.existing_instance(scope)?;
     let key = p.next_key()?;
     let instance = lifecycle::enter(p, key, &scope, element, 0);
     for document in documents {
         variables::merge_local(p, key, document)?;
     }
-    p.follow_up(Command::new(
+    Ok(Command::new(
         key,
         ProcessInstanceIntent::ActivateElement,
         instance.value(),
-    ));
-    Ok(())
+    ))
 }

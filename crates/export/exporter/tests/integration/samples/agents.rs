@@ -41,6 +41,8 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         job_key: 5,
         job_lease_token: text("lease"),
         status: text("THINKING"),
+        version: 1,
+        version_tag: text("tag"),
         usage: AgentUsage {
             input_tokens: 7,
             ..AgentUsage::default()
@@ -50,7 +52,20 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         history: vec![item.clone()],
         ..AgentInstance::default()
     };
+    let definition = AgentDefinition {
+        agent_type: text("EXTERNAL_AGENT"),
+        name: text("Agent"),
+        element_id: text("agent"),
+        bpmn_process_id: text("p"),
+        process_definition_key: 2,
+        version: 1,
+        version_tag: text("tag"),
+    };
     vec![
+        (
+            skep_protocol::AgentDefinitionIntent::Created.into(),
+            definition.into(),
+        ),
         (AgentInstanceIntent::Updated.into(), agent.into()),
         (AgentHistoryIntent::Created.into(), item.into()),
     ]

@@ -110,8 +110,8 @@ fn deployed() -> Vec<(Intent, RecordValue)> {
         version_tag: text("v1"),
     };
     let deletion = ResourceDeletion {
-        resource_type: None,
-        resource_id: None,
+        resource_type: Some(text("PROCESS_DEFINITION")),
+        resource_id: Some(text("p")),
         resource_key: 5,
         is_distributed: true,
         can_drain: true,
