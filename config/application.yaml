@@ -284,15 +284,13 @@ zeebe:
     drill: false
     # Start a data directory that has run as a drill as an ordinary broker, with everything that the drill did. Set it for one start only.
     acceptDrillData: false
+    # Time zone in which cron timers and intervals of days, weeks, months and years are counted, such as Europe/Berlin; the same on all brokers. If not given, that of the machine: TZ, then /etc/localtime.
+    timeZone:
     experimental:
       engine:
         caches:
           # Whether a candidate group of a new user task that is the name of a group, and no group's id, is stored as that group's id. The same on all brokers.
           candidateGroupNameResolution: true
-    # Time zone in which cron timers and intervals of days, weeks, months and years are counted, such as Europe/Berlin; the same on all brokers. If not given, that of the machine: TZ, then /etc/localtime.
-    timeZone:
-    experimental:
-      engine:
         expression:
           # The name of camunda.expression.timeout in Zeebe 8.6 and 8.7.
           timeout:

@@ -185,8 +185,12 @@ class Broker:
 
     def reset(self) -> None:
         if self.barrier:
+            self.read()
+            self.records = []
             self.require("POST", "/actuator/cluster/purge")
             wait_for("the purge", lambda: not self.require("GET", "/actuator/cluster").get("pendingChange"))
+        if "CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME" in self.settings:
+            wait_for("the configured users", lambda: self.read() and bool(self.events("USER", "CREATED")))
         self.pin(EPOCH_MILLIS)
         self.settle()
         self.records = []

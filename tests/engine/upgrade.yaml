@@ -65,3 +65,12 @@
     - count: {p COMPLETED: 1}
     - clock: 31d
     - records: {TIMER CREATED: {dueDate: $time:2031-02-25T06:00:00Z}}
+
+- rule: A cycle that has moved to an earlier day does not run twice in that month.
+  model: "monthly: start cycle=R/2031-01-31T06:00:00Z/P1M"
+  steps:
+    - clock: 2031-02-01T00:00:00Z
+    - clock: 2031-03-01T00:00:00Z
+    - upgrade: 5
+    - clock: 2031-03-29T00:00:00Z
+    - records: {TIMER CREATED: {dueDate: $time:2031-04-30T06:00:00Z}}

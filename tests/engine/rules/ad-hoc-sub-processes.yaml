@@ -466,3 +466,85 @@
           scrap: eventSubProcess
             wrecked: start signal=wrecked
       status: 400
+
+- rule: A request can replace the active elements, whose outputs are not collected.
+  model: &garden |
+    start -> garden -> rest
+    garden: adHocSubProcess
+      <zeebe:adHoc activeElementsCollection='=["dig"]' outputCollection="crops" outputElement="=crop"/>
+      dig
+      sow
+  steps:
+    - create: p
+    - {post: &tend element-instances/ad-hoc-activities/$element:garden/activation, cancelRemainingInstances: true,
+        elements: [{elementId: sow, variables: {crop: kale}}]}
+    - jobs: [sow]
+    - complete: sow
+    - variables: {p: {crops: [kale]}}
+    - active: [p, rest]
+
+- rule: An activation is recorded after its inner instances begin, and before their elements do.
+  model: *garden
+  steps:
+    - create: p
+    - {post: *tend, elements: [{elementId: sow}]}
+    - order: [dig ACTIVATED, garden#innerInstance ACTIVATED, AD_HOC_SUB_PROCESS_INSTRUCTION ACTIVATED, sow ACTIVATING]
+
+- rule: A worker without a result leaves the sub-process waiting, and its variables reach later elements.
+  model: &gardener |
+    start -> garden -> rest
+    garden: adHocSubProcess job=plan
+      sow: job in:seed==choice
+    frost: boundary on=garden condition='=choice = "none"'
+  steps:
+    - create: p
+    - {complete: plan, variables: {choice: kale}}
+    - jobs: []
+    - {post: *tend, elements: [{elementId: sow}]}
+    - complete: sow
+    - {complete: plan, variables: {choice: leek}, result: &sow {type: adHocSubProcess,
+        activateElements: [{elementId: sow}]}}
+    - records: {VARIABLE CREATED seed: [{value: '"kale"'}, {value: '"leek"'}]}
+
+- rule: A worker's variables can interrupt the sub-process in which it activates elements.
+  model: *gardener
+  steps:
+    - create: p
+    - {complete: plan, variables: {choice: none}, result: *sow}
+    - order: [garden TERMINATED, frost COMPLETED, p COMPLETED]
+    - jobs: []
+
+- rule: The job of a worker has the element type of its ad-hoc sub-process.
+  model: *gardener
+  steps: [{create: p}, {records: {JOB CREATED plan: {elementType: AD_HOC_SUB_PROCESS}}}]
+
+- rule: A request cannot cancel the elements without naming others.
+  model: *garden
+  steps: [{create: p}, {post: *tend, elements: [], cancelRemainingInstances: true, status: 400}]
+
+- rule: A completion condition that becomes false again keeps the sub-process waiting.
+  model: |
+    start -> garden -> rest
+    garden: adHocSubProcess completionCondition==tidy cancelRemainingInstances=false
+      <zeebe:adHoc activeElementsCollection='=["dig", "sow"]'/>
+      dig
+      sow
+  steps:
+    - create: p
+    - {complete: dig, variables: {tidy: true}}
+    - {complete: sow, variables: {tidy: false}}
+    - active: [p, garden]
+
+- rule: The first job of a worker is created before its sub-process is activated.
+  model: *gardener
+  steps: [{create: p}, {order: [JOB CREATED plan, garden ACTIVATED]}]
+
+- rule: A new job of a worker replaces a failed one with its incident.
+  model: *gardener
+  steps:
+    - create: p
+    - {fail: plan, retries: 0}
+    - {post: *tend, elements: [{elementId: sow}]}
+    - complete: sow
+    - incidents: []
+    - jobs: [plan]

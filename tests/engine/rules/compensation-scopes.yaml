@@ -55,9 +55,7 @@
     - {throw: undoBand, errorCode: refused}
     - active: [p, onRefusal, sue]
 
-- rule: A handler's result stays in its copy of a completed sub-process's local variable of that name.
-  differs: Zeebe has no copy, so the process gets the result (source only). As in BPMN, a handler sees and writes the
-    snapshot of its scope.
+- rule: A handler's result reaches the process, even if a completed sub-process had a local variable of that name.
   model: |
     start -> music -> abort
     abort: end compensate
@@ -69,7 +67,7 @@
     - {create: p, variables: {fee: 1}}
     - complete: band
     - {complete: undoBand, variables: {fee: 0}}
-    - variables: {p: {fee: 1}, undoBand: {fee: 0}}
+    - variables: {p: {fee: 0}}
 
 - rule: The activities of an ad-hoc sub-process are compensated only after it has completed.
   model: |

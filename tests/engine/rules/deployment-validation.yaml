@@ -358,3 +358,19 @@
   steps:
     - create: p
     - count: {p COMPLETED: 1}
+
+- rule: Models that release 0.2.0 cannot read are refused while a rollback to it is possible.
+  settings: {ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL: 4}
+  steps:
+    - {deploy: "start -> a\na: user formDefinition.formKey=old formDefinition.formId=new", status: 409}
+    - {deploy: "start -> a\na: adHocSubProcess completionCondition=\n  b", status: 409}
+    - deploy: |
+        start -> book
+        undo: boundary on=book handler=refund
+        refund: job isForCompensation
+        stop: eventSubProcess
+          late: start duration=PT1H
+          revert: end compensate=book
+          late -> revert
+      status: 409
+      answer: ~feature level 5

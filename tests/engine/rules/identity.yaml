@@ -270,3 +270,28 @@
     - {post: users, username: tea, password: tea-password}
     - {put: users/tea, name: Tea}
     - records: {USER UPDATED: {key: "$user:"}}
+
+- rule: A migration needs the permission to update instances of its source and of its target.
+  differs: Zeebe checks only the source. A migration also adds an instance to the target.
+  settings: &secured8
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+  model: {p.bpmn: start -> fire, q.bpmn: "q: process\n  start -> bake"}
+  steps:
+    - create: p
+    - {post: users, username: una, password: una-password}
+    - {migrate: p, to: q, map: {fire: bake}, user: una, status: 403}
+    - records: {"!PROCESS_INSTANCE_MIGRATION MIGRATE": {rejectionType: FORBIDDEN}}
+    - &update8
+      post: authorizations
+      ownerType: USER
+      ownerId: una
+      resourceType: PROCESS_DEFINITION
+      resourceId: p
+      permissionTypes: [UPDATE_PROCESS_INSTANCE]
+    - {migrate: p, to: q, map: {fire: bake}, user: una, status: 403}
+    - {<<: *update8, resourceId: q}
+    - {migrate: p, to: q, map: {fire: bake}, user: una}

@@ -147,14 +147,14 @@
     - count: {JOB TIMED_OUT: 1}
 
 - rule: An update records each changed attribute, the timeout with its duration, and then the whole job.
-  differs: Zeebe's TIMEOUT_UPDATED has the timeout -1. Only the records differ.
+  differs: Zeebe's TIMEOUT_UPDATED follows RETRIES_UPDATED and has the timeout -1. Only the records differ.
   model: *press
   steps:
     - create: p
     - {activate: print, worker: ann}
     - {patch: jobs/$job:print, changeset: {retries: 7, timeout: 9000, priority: 4}}
-    - order: ['>JOB UPDATE', JOB RETRIES_UPDATED, JOB TIMEOUT_UPDATED, JOB PRIORITY_UPDATED, JOB UPDATED]
-    - records: {JOB TIMEOUT_UPDATED: {retries: 7, timeout: 9000}, JOB UPDATED: {retries: 7, priority: 4, worker: ann}}
+    - order: ['>JOB UPDATE', JOB TIMEOUT_UPDATED, JOB RETRIES_UPDATED, JOB PRIORITY_UPDATED, JOB UPDATED]
+    - records: {JOB TIMEOUT_UPDATED: {timeout: 9000}, JOB UPDATED: {retries: 7, priority: 4, worker: ann}}
 
 - rule: An update cannot set retries below one.
   model: *press

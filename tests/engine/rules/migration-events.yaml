@@ -563,3 +563,21 @@
     - signal: waved
     - jobs: [look, stop]
     - records: {SIGNAL_SUBSCRIPTION DELETED horn: {signalName: rang, processDefinitionKey: $definition:p}}
+
+- rule: A migration repairs an event whose expression fails at the start event of its scope.
+  differs: Zeebe migrates no active start event. In Skep, a mistake in the model can be corrected.
+  model: |
+    start -> pack
+    stop: eventSubProcess
+      withdrawn: start message=withdrawn key==odrer
+  steps:
+    - {create: p, variables: {order: k}}
+    - records: {INCIDENT CREATED start: {variableScopeKey: $element:p}}
+    - deploy: |
+        start -> pack
+        stop: eventSubProcess
+          withdrawn: start message=withdrawn key==order
+    - {migrate: p, map: {pack: pack}}
+    - resolve: start
+    - jobs: [pack]
+    - records: {PROCESS_MESSAGE_SUBSCRIPTION CREATED: [{correlationKey: k}]}

@@ -95,3 +95,51 @@
     - complete: tape
     - complete: sand
     - jobs: [paint, dust]
+
+- rule: An inclusive join in a sub-process needs a mapping of its type, and does not wait for an inserted task.
+  model: |
+    start -> studio
+    studio: subProcess
+      start2 -> and -> turn -> or
+      and -> mix -> or
+  steps:
+    - create: p
+    - complete: turn
+    - deploy: |
+        start -> studio
+        studio: subProcess
+          start2 -> and -> turn -> trim -> or2 -> glaze
+          and -> mix -> or2
+    - {migrate: p, map: &studio8 {studio: studio, mix: mix}, status: 400}
+    - {migrate: p, map: {<<: *studio8, or: and}, status: 400}
+    - {migrate: p, map: {<<: *studio8, or: or9}, status: 400}
+    - {migrate: p, map: {<<: *studio8, or: or2}, status: 400}
+    - {migrate: p, map: {<<: *studio8, or: or2, turn-or: trim-or2}}
+    - complete: mix
+    - jobs: [glaze]
+    - complete: glaze
+    - active: []
+
+- rule: A rejected migration has the key of its instance.
+  model: "start -> and -> turn -> or\nand -> mix -> or"
+  steps:
+    - create: p
+    - complete: turn
+    - {migrate: p, map: {mix: mix}, status: 400}
+    - records: {"!PROCESS_INSTANCE_MIGRATION MIGRATE": {key: $element:p}}
+
+- rule: An inclusive join with a waiting token is not mapped to one with fewer flows.
+  model: &three8 "start -> and -> turn -> or\nand -> mix -> or\nand -> heat -> or"
+  steps:
+    - create: p
+    - complete: turn
+    - deploy: "start -> and -> turn -> or -> heat\nand -> mix -> or"
+    - {migrate: p, map: {mix: mix, heat: heat, or: or, turn-or: turn-or}, status: 400}
+
+- rule: Merged flows of a join are reported before an unmapped task of their scope.
+  model: *three8
+  steps:
+    - create: p
+    - complete: turn
+    - complete: mix
+    - {migrate: p, map: {or: or, turn-or: mix-or, mix-or: mix-or}, status: 400}

@@ -447,3 +447,81 @@
         VARIABLE UPDATED adHocSubProcessElements:
           - {scopeKey: $element:room#2, value: ~polish, processDefinitionKey: $definition:p}
           - {scopeKey: $element:room#3, value: ~polish}
+
+- rule: The rejection of a migration to an unknown definition names the root instance.
+  model: start -> pack
+  steps:
+    - create: p
+    - {migrate: p, to: 99999, map: {pack: pack}, status: 404}
+    - records: {"!PROCESS_INSTANCE_MIGRATION MIGRATE": {rootProcessInstanceKey: $element:p}}
+
+- rule: Parallel iterations keep their messages, and only their body subscribes to a new boundary event.
+  model: "start -> wait\nwait: receiveTask message=dried key==pot each==pots item=pot"
+  steps:
+    - {create: p, variables: {pots: [jug, cup]}}
+    - deploy: |
+        q: process
+          start -> rest -> glaze
+          rest: receiveTask message=rested key==pot each==pots item=pot
+          closed: boundary on=rest message=closed key='="k"'
+          closed -> end
+    - {migrate: p, map: {wait: rest}}
+    - records:
+        PROCESS_MESSAGE_SUBSCRIPTION MIGRATED dried rest:
+          &pots8 [{correlationKey: jug, bpmnProcessId: q}, {correlationKey: cup, bpmnProcessId: q}]
+        MESSAGE_SUBSCRIPTION MIGRATED dried: *pots8
+        MESSAGE_SUBSCRIPTION CREATED closed: [{elementInstanceKey: $element:wait#1}]
+    - {publish: dried, correlationKey: cup}
+    - {publish: dried, correlationKey: jug}
+    - active: [q, glaze]
+
+- rule: Sequential sub-processes and call activities continue at their iteration after a migration.
+  model:
+    kiln.bpmn: "kiln: process\n  start -> fire"
+    p.bpmn: |
+      start -> shelf
+      shelf: subProcess each==[1,2] sequential
+        start2 -> load
+        load: callActivity calls=kiln each==[1,2] sequential
+  steps:
+    - create: p
+    - complete: fire
+    - deploy: |
+        start -> rack -> glaze
+        rack: subProcess each==[1,2] sequential
+          start2 -> fill
+          fill: callActivity calls=kiln each==[1,2] sequential
+    - {migrate: p, map: {shelf: rack, load: fill}}
+    - count: {rack MIGRATED: 2, fill MIGRATED: 2}
+    - complete: fire
+    - complete: fire
+    - complete: fire
+    - active: [p, glaze]
+
+- rule: A parallel iteration whose completion condition a migration repairs counts once.
+  model: "start -> turn\nturn: job each==[4,5,6] item=size collect==size into=sizes until==7"
+  steps:
+    - create: p
+    - complete: turn
+    - deploy: |
+        start -> form
+        form: job each==[4,5,6] item=size collect==size into=sizes until==numberOfCompletedInstances=3
+    - {migrate: p, map: {turn: form}}
+    - records: {INCIDENT MIGRATED: [{key: $incident:turn}]}
+    - resolve: turn
+    - complete: turn
+    - complete: turn
+    - variables: {p: {sizes: [4, 5, 6]}}
+
+- rule: The rejected migration of an unknown instance names no root.
+  model: start -> fire
+  steps:
+    - {migrate: 2251799813999999, map: {fire: fire}, status: 404}
+    - records: {"!PROCESS_INSTANCE_MIGRATION MIGRATE": {rootProcessInstanceKey: -1}}
+
+- rule: The rejected migration of a called instance to an unknown definition names its root.
+  model: {p.bpmn: "start -> load\nload: callActivity calls=kiln", kiln.bpmn: "kiln: process\n  start -> fire"}
+  steps:
+    - create: p
+    - {migrate: kiln, to: 99999, map: {fire: fire}, status: 404}
+    - records: {"!PROCESS_INSTANCE_MIGRATION MIGRATE": {rootProcessInstanceKey: $element:p}}

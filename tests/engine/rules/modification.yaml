@@ -475,14 +475,15 @@
     - active: [p, rest, rest, rest, rest]
     - count: {sweep ACTIVATING: 0}
 
-- rule: The target of a move is activated after all that the move terminates.
+- rule: The target of a move is activated while the sub-process that it leaves terminates.
+  differs: Zeebe ends the whole sub-process first. Skep does so in steps, so that it may have any size.
   model: *garden
   steps:
     - create: p
     - modify: p
       moveInstructions:
         - {sourceElementInstruction: {sourceType: byId, sourceElementId: garden}, targetElementId: rest}
-    - order: [dig TERMINATED, bed TERMINATED, garden TERMINATED, rest ACTIVATED]
+    - order: [garden TERMINATING, rest ACTIVATED, dig TERMINATED, bed TERMINATED, garden TERMINATED]
 
 - rule: A move by key takes one token, to its own iteration or to a named one.
   model: *garden

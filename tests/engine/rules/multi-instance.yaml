@@ -267,3 +267,14 @@
     - create: p
     - records: {VARIABLE UPDATED rounds: [&half {value: '[1,null]'}, &full {value: '[1,2]'}, *half, *full]}
     - variables: {p: {rounds: [1, 2]}}
+
+- rule: An end listener can supply an output element that is still null.
+  differs: Zeebe collects null (source only). In Skep, the result is not lost.
+  model: |
+    start -> weigh
+    weigh: job listener:end=read each==[1] collect==weight into=weights
+  steps:
+    - create: p
+    - complete: weigh
+    - {complete: read, variables: {weight: 7}}
+    - variables: {p: {weights: [7]}}

@@ -251,3 +251,19 @@
     - {modify: p, activateInstructions: [{elementId: pack}]}
     - complete: check
     - records: {TIMER CREATED: [{dueDate: $time:2031-01-06T01:00:00Z}]}
+
+- rule: The completion of a sub-process does not repeat the variables of its non-interrupting boundary event.
+  model: |
+    start -> voyage
+    voyage: subProcess
+      start2 -> sail
+    forecast: boundary on=voyage message=forecast key='="k"' nonInterrupting
+  steps:
+    - create: p
+    - {publish: forecast, variables: {wind: 4}}
+    - {set: p, variables: {wind: 7}}
+    - complete: sail
+    - variables: {p: {wind: 7}}
+    - records:
+        sail ACTIVATING: {elementInstancePath: [[$element:p, $element:voyage, $element:sail]],
+          processDefinitionPath: [$definition:p], callingElementPath: []}

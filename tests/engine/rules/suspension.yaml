@@ -104,3 +104,90 @@
     - records:
         buy COMPLETED: [{key: $element:buy#4}, {key: $element:buy#2}, {key: $element:buy#3}, {key: $element:buy#1}]
     - {activate: mash, answer: {jobs: [{variables: {sacks: [10, 20, 30]}}]}}
+
+- rule: A suspension reaches the jobs and subscriptions of all scopes, and a resumption restores each once.
+  model: &cellar8 |
+    start -> cellar
+    cellar: subProcess
+      start2 -> and -> stir
+      and -> wait
+      and -> choice -> sweet
+      choice -> sour
+      stir: job each==[1,2]
+      wait: receiveTask message=ripe key==string(vat) each==[1,2] item=vat
+      choice: eventBasedGateway
+      sweet: catch message=sweet key='="k"'
+      sour: catch message=sour key='="k"'
+    visits: eventSubProcess
+      knocked: start message=knock key='="k"' nonInterrupting
+  steps:
+    - create: p
+    - &suspend8 {post: process-instances/$element:p/suspension}
+    - count: {MESSAGE_SUBSCRIPTION DELETED: 5, PROCESS_MESSAGE_SUBSCRIPTION DELETING: 5, JOB SUSPENDED: 2}
+    - &resume8 {post: process-instances/$element:p/resumption}
+    - records: {JOB RESUMED: [{key: $job:stir#1}, {key: $job:stir#2}]}
+    - order: [JOB RESUMED, JOB RESUMED, PROCESS_INSTANCE RESUMED]
+    - publish: knock
+    - publish: sour
+    - {publish: ripe, correlationKey: "2"}
+    - count: {MESSAGE_SUBSCRIPTION CREATED: 10, visits COMPLETED: 1, sour COMPLETED: 1, wait COMPLETED: 1}
+
+- rule: An instance is recorded as suspended after its jobs and subscriptions.
+  model: *cellar8
+  steps:
+    - create: p
+    - *suspend8
+    - order: [PROCESS_MESSAGE_SUBSCRIPTION DELETING, PROCESS_INSTANCE SUSPENDED]
+    - order: [JOB SUSPENDED, PROCESS_INSTANCE SUSPENDED]
+
+- rule: The jobs, messages and user tasks of a called instance are not suspended with its caller.
+  model:
+    p.bpmn: "start -> buy -> mash\nbuy: callActivity calls=shop"
+    shop.bpmn: |
+      shop: process
+        start -> and -> pay
+        and -> sign
+        and -> wait
+        sign: user
+        wait: receiveTask message=sent key='="k"'
+  steps:
+    - create: p
+    - *suspend8
+    - {activate: pay, answer: {jobs: [{elementId: pay}]}}
+    - complete: pay
+    - publish: sent
+    - post: user-tasks/$task:sign/completion
+    - active: [p, buy]
+    - records:
+        BUFFERED_COMMAND BUFFERED: {processInstanceKey: $element:p, commandKey: $element:buy, intent: COMPLETE_ELEMENT}
+
+- rule: A timer that became due during a suspension cancels its user task before the instance counts as resumed.
+  model: &late8 "start -> taste\ntaste: user\nlate: boundary on=taste duration=PT1H\nlate -> pour"
+  steps:
+    - create: p
+    - *suspend8
+    - clock: 1h
+    - *resume8
+    - order: [PROCESS_INSTANCE RESUMING, USER_TASK CANCELED, PROCESS_INSTANCE RESUMED]
+    - {activate: pour, answer: {jobs: [{elementId: pour}]}}
+
+- rule: The trigger of a timer that becomes due during a suspension is recorded as buffered.
+  differs: Zeebe also writes TIMER SUSPENDED, which Skep lacks.
+  model: *late8
+  steps:
+    - create: p
+    - *suspend8
+    - clock: 1h
+    - count: {TIMER SUSPENDED: 0, BUFFERED_COMMAND BUFFERED: 1}
+
+- rule: An instance that waits for its end listener is suspended, and a batch resumes it once.
+  model: "p: process listener:end=log\n  start -> end"
+  steps:
+    - create: p
+    - activate: log
+    - *suspend8
+    - {post: process-instances/resumption, filter: {processDefinitionId: p}}
+    - until: PROCESS_INSTANCE RESUMING
+    - complete: log
+    - order: [PROCESS_INSTANCE RESUMED, p COMPLETED]
+    - count: {PROCESS_INSTANCE RESUMED: 1}

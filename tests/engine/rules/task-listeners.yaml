@@ -395,3 +395,169 @@
     - {post: user-tasks/$task:round/assignment, assignee: ida, background: true}
     - {complete: page, result: {type: userTask, corrections: {assignee: '', priority: 7}}}
     - records: {USER_TASK ASSIGNED: {assignee: '', changedAttributes: [priority]}}
+
+- rule: Only the record of a denial has its reason.
+  model: &loan |
+    start -> lend
+    lend: user taskListener:assigning=vet taskListener:updating=note taskListener:completing=stamp
+  steps:
+    - create: p
+    - &lend-assign {post: user-tasks/$task:lend/assignment, assignee: uma, background: true}
+    - {complete: vet, result: &overdue {type: userTask, denied: true, deniedReason: overdue}}
+    - &lend-update {patch: user-tasks/$task:lend, changeset: {priority: 4}, background: true}
+    - {complete: note, result: *overdue}
+    - &lend-complete {post: user-tasks/$task:lend/completion, background: true}
+    - {complete: stamp, result: *overdue}
+    - *lend-complete
+    - complete: stamp
+    - records:
+        USER_TASK *: [&no-reason {deniedReason: ''}, *no-reason, *no-reason, &reason {deniedReason: overdue},
+          *no-reason, *reason, *no-reason, *reason, *no-reason, *no-reason]
+
+- rule: The records of a request enclose a denied change and an accepted one.
+  model: *loan
+  steps:
+    - create: p
+    - &lend-set {set: lend, variables: {weeks: 2}, operationReference: 31, background: true}
+    - {complete: note, result: *overdue}
+    - *lend-set
+    - complete: note
+    - order: [ASYNC_REQUEST RECEIVED, VARIABLE_DOCUMENT UPDATING, USER_TASK UPDATING, USER_TASK UPDATE_DENIED,
+        VARIABLE_DOCUMENT UPDATE_DENIED, ASYNC_REQUEST PROCESSED, ASYNC_REQUEST RECEIVED, USER_TASK UPDATED,
+        VARIABLE_DOCUMENT UPDATED, ASYNC_REQUEST PROCESSED]
+
+- rule: The denial of variables has the operation reference of their request.
+  model: *loan
+  steps: [{create: p}, *lend-set, {complete: note, result: *overdue},
+    {records: {VARIABLE_DOCUMENT UPDATE_DENIED: {operationReference: 31}}}]
+
+- rule: A listener's result is a command of its task.
+  model: *loan
+  steps:
+    - create: p
+    - *lend-assign
+    - {complete: vet, result: *overdue}
+    - *lend-assign
+    - complete: vet
+    - order: ['>USER_TASK DENY_TASK_LISTENER', USER_TASK ASSIGNMENT_DENIED, '>USER_TASK COMPLETE_TASK_LISTENER']
+
+- rule: The assignment of the model has no action in its records.
+  model: |
+    start -> lend
+    lend: user assignmentDefinition.assignee=uma taskListener:assigning=vet
+  steps: [{create: p}, {complete: vet}, {records: {USER_TASK ASSIGNED: {assignee: uma, action: ''}}}]
+
+- rule: After an invalid type, the assignment of the model, an update and a cancellation repeat their listeners.
+  model: |
+    start -> lend
+    lend: user assignmentDefinition.assignee=uma taskListener:assigning=vet taskListener:assigning==x
+    start -> ask
+    ask: user taskListener:updating=note taskListener:updating==y taskListener:canceling=ring taskListener:canceling==z
+    lost: boundary on=ask signal=lost
+  steps:
+    - create: p
+    - complete: vet
+    - {patch: user-tasks/$task:ask, changeset: {priority: 4, candidateUsers: [uma]}, action: rush, background: true}
+    - complete: note
+    - {set: p, variables: {x: mail, y: print}}
+    - resolve: lend
+    - resolve: ask
+    - complete: vet
+    - complete: mail
+    - {activate: note, answer: &rushed {jobs: [{userTask: {action: rush, priority: 4, candidateUsers: [uma],
+        changedAttributes: [candidateUsersList, priority]}}]}}
+    - complete: note
+    - {activate: print, answer: *rushed}
+    - complete: print
+    - signal: lost
+    - complete: ring
+    - {set: p, variables: {z: bill}}
+    - resolve: ask
+    - complete: ring
+    - complete: bill
+    - records: {USER_TASK ASSIGNED: {assignee: uma}, USER_TASK CANCELED: {action: '', priority: 4}}
+    - active: [p, lend]
+
+- rule: The type of a listener does not see the pending variables, and an empty type is an incident.
+  model: |
+    start -> lend
+    lend: user taskListener:completing==desk taskListener:completing==shelf
+  steps:
+    - {create: p, variables: {desk: front, shelf: ''}}
+    - {post: user-tasks/$task:lend/completion, variables: {desk: back, shelf: top}, background: true}
+    - complete: front
+    - incidents: [lend EXTRACT_VALUE_ERROR]
+
+- rule: Global listeners of one priority run once each in the order of their ids, but not for a job-based task.
+  model: |
+    start -> fetch -> lend
+    fetch: userTask
+    lend: user
+  steps:
+    - {post: global-task-listeners, id: n9, type: count, eventTypes: [creating, all]}
+    - {post: global-task-listeners, id: n10, type: weigh, eventTypes: [creating, creating]}
+    - create: p
+    - jobs: ['io.camunda.zeebe:userTask']
+    - complete: fetch
+    - complete: weigh
+    - complete: count
+    - jobs: []
+    - *lend-set
+    - jobs: [count]
+
+- rule: The type of a global listener is never an expression.
+  model: *loan
+  steps:
+    - {post: global-task-listeners, id: n, type: =desk, eventTypes: [creating]}
+    - {create: p, variables: {desk: front}}
+    - jobs: [=desk]
+
+- rule: A listener's job has the tags and business id of its instance, but not the job priority of its process.
+  model: |
+    p: process jobPriorityDefinition.priority=7
+      start -> lend
+      start -> fetch
+      lend: user taskListener:creating=note
+  steps:
+    - {create: p, tags: [rare], businessId: card-4}
+    - records:
+        JOB CREATED fetch: {priority: 7}
+        JOB CREATED note: {tags: [rare], businessId: card-4, elementType: USER_TASK, priority: 0}
+
+- rule: A listener sees the assignee as a client gave it, even a blank one.
+  model: *loan
+  steps:
+    - create: p
+    - *lend-assign
+    - {complete: vet, result: {type: userTask, corrections: {assignee: ' '}}}
+    - *lend-complete
+    - {activate: stamp, answer: {jobs: [{userTask: {assignee: "~ "}}]}}
+
+- rule: The deletion of a global listener needs its own permission.
+  settings:
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+  steps:
+    - {post: users, username: uma, password: uma-password, name: Uma, email: uma@example.org}
+    - {post: authorizations, ownerType: USER, ownerId: uma, resourceType: GLOBAL_LISTENER, resourceId: '*',
+        permissionTypes: [CREATE_TASK_LISTENER, UPDATE_TASK_LISTENER], as: grant}
+    - {post: global-task-listeners, id: n, type: count, eventTypes: [all], user: uma}
+    - {delete: global-task-listeners/n, user: uma, status: 403}
+    - {put: authorizations/$answer:grant.authorizationKey, ownerType: USER, ownerId: uma, resourceId: '*',
+        resourceType: GLOBAL_LISTENER, permissionTypes: [DELETE_TASK_LISTENER]}
+    - {delete: global-task-listeners/n, user: uma}
+
+- rule: A listener's headers have the priority 0, and the action of the model's assignment.
+  differs: Zeebe omits the former (source only), and in most development versions the latter.
+  model: |
+    start -> lend
+    lend: user priorityDefinition.priority=0 assignmentDefinition.assignee=uma taskListener:assigning=vet
+  steps:
+    - create: p
+    - records:
+        JOB CREATED vet: {customHeaders: {exactly: {'io.camunda.zeebe:assignee': uma,
+          'io.camunda.zeebe:action': assign, 'io.camunda.zeebe:priority': "0",
+          'io.camunda.zeebe:changedAttributes': '["assignee"]', 'io.camunda.zeebe:userTaskKey': $task:lend}}}

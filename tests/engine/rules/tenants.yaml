@@ -170,3 +170,42 @@
     - {post: cluster-variables/tenants/port, name: berths, value: 2}
     - {put: cluster-variables/tenants/port/tide, value: 3, status: 404}
     - {put: cluster-variables/global/berths, value: 3, status: 404}
+
+- rule: The rejected migration of a called instance names its tenant and its root.
+  settings: &tenants8
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_1_USERNAME: wes
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_1_PASSWORD: wes-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_1: wes
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_0_TENANTID: east
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_0_NAME: East
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_0_USERS_0: admin
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_TENANTID: west
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_NAME: West
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_USERS_0: admin
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_USERS_1: wes
+  steps:
+    - &kiln8
+      deploy: {p.bpmn: "start -> load\nload: callActivity calls=kiln", kiln.bpmn: "kiln: process\n  start -> fire"}
+      tenantId: east
+    - {create: p, tenantId: east}
+    - {migrate: kiln, to: kiln, map: {start: start}, status: 409}
+    - {migrate: kiln, to: 2251799813999999, map: {fire: fire}, status: 404}
+    - records:
+        "!PROCESS_INSTANCE_MIGRATION MIGRATE":
+          [&east8 {tenantId: east, rootProcessInstanceKey: $element:p}, {tenantId: east}]
+
+- rule: A forbidden resumption is recorded with the tenant and the root of its instance.
+  settings: *tenants8
+  steps:
+    - *kiln8
+    - {create: p, tenantId: east}
+    - {post: users, username: una, password: una-password}
+    - put: tenants/east/users/una
+    - {post: process-instances/$element:p/resumption, user: una, status: 403}
+    - records: {"!PROCESS_INSTANCE RESUME": *east8}

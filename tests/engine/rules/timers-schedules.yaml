@@ -86,3 +86,9 @@
   steps:
     - clock: 1h
     - records: {ERROR CREATED: {exceptionMessage: ~hourly}}
+
+- rule: The first run of an overdue cycle does not replace the next one, however soon that is.
+  model: "daily: start cycle=R/2030-01-01T01:00:00Z/P1D"
+  steps:
+    - count: {p COMPLETED: 1}
+    - records: {TIMER CREATED: {dueDate: $time:2031-01-06T01:00:00Z}}

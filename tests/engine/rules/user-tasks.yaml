@@ -365,3 +365,45 @@
 - rule: An assignee that consists of digits is a text.
   model: "start -> vet\nvet: user assignmentDefinition.assignee=90071992547409931"
   steps: [{create: p}, {records: {USER_TASK ASSIGNED: {assignee: '90071992547409931'}}}]
+
+- rule: A date of the model keeps its spelling.
+  differs: Zeebe normalises it (source only). The instant is the same.
+  model: |
+    start -> prune
+    prune: user taskSchedule.dueDate=2031-02-03T08:15:00+00:00 taskSchedule.followUpDate=2031-02-04T08:15:01.5Z
+  steps:
+    - create: p
+    - records: {USER_TASK CREATED: {dueDate: '2031-02-03T08:15:00+00:00', followUpDate: '2031-02-04T08:15:01.5Z'}}
+
+- rule: A computed date with a named zone has only its offset.
+  differs: Zeebe adds the zone in brackets (source only), which RFC 3339 does not allow.
+  model: &orchard |
+    start -> prune -> spray
+    prune: user taskSchedule.dueDate='=@"2031-02-04T08:15:09@Asia/Tokyo"' taskSchedule.followUpDate==now()
+    spray: userTask taskSchedule.dueDate='=@"2031-02-04T08:15:09@Asia/Tokyo"'
+  steps:
+    - create: p
+    - records: {USER_TASK CREATED: {dueDate: &tokyo '2031-02-04T08:15:09+09:00'}}
+
+- rule: The header of a job-based task has only the offset too.
+  differs: Zeebe adds the zone in brackets (source only).
+  model: *orchard
+  steps:
+    - create: p
+    - post: user-tasks/$task:prune/completion
+    - records: {JOB CREATED spray: {customHeaders: {'io.camunda.zeebe:dueDate': *tokyo}}}
+
+- rule: A text with a zone in FEEL's notation is a due date.
+  differs: Zeebe raises an incident (source only). Timers read this notation too.
+  model: &hedge |
+    start -> prune
+    prune: user taskSchedule.dueDate==due
+  steps: [{create: p, variables: {due: '2031-02-04T08:15:09@Asia/Tokyo'}}, {incidents: []}]
+
+- rule: An update ignores unknown attributes, and a date that it repeats is no change.
+  model: *hedge
+  steps:
+    - {create: p, variables: {due: *tokyo}}
+    - {patch: user-tasks/$task:prune, changeset: {dueDate: &spring '2031-04-03T08:15+01:00', colour: red}}
+    - {patch: user-tasks/$task:prune, changeset: {dueDate: *spring}}
+    - records: {USER_TASK UPDATED: [{changedAttributes: [dueDate]}, {changedAttributes: []}]}

@@ -141,3 +141,60 @@
     start -> fold
     fold: scriptTask script.resultVariable=dough script.expression='=(for n in 1..1100 return [partial[-1]])[-1]'
   steps: [{create: p}, {count: {INCIDENT CREATED fold: 1, VARIABLE CREATED: 0}}]
+
+- rule: A terminating scope accepts variables.
+  differs: Zeebe answers 404 (source only). A listener that still runs may need them.
+  model: &kiln |
+    start -> glaze
+    glaze: user listener:start=mix listener:end=rinse taskListener:canceling=wipe
+  steps:
+    - create: p
+    - complete: mix
+    - cancel: p
+    - {set: p, variables: {coats: 2}, status: 204}
+
+- rule: Before its task exists, a user task accepts variables without an update, even during a suspension.
+  model: *kiln
+  steps:
+    - create: p
+    - post: process-instances/$element:p/suspension
+    - {set: glaze, variables: {coats: 2}, local: true}
+    - variables: {glaze: {coats: 2}}
+    - count: {USER_TASK *: 0}
+
+- rule: Variables for a user task fulfil a condition only after its listeners.
+  model: |
+    start -> glaze
+    glaze: user taskListener:updating=look
+    thick: boundary on=glaze condition='=coats > 2'
+  steps:
+    - {create: p, variables: {coats: 1}}
+    - {set: glaze, variables: {coats: 3}, background: true, as: request}
+    - active: [p, glaze]
+    - complete: look
+    - answered: request
+    - order: [USER_TASK UPDATED, USER_TASK CANCELED, thick COMPLETED]
+
+- rule: Variables for a user task need the permission to update its instance, not the task.
+  settings:
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+  model: *kiln
+  steps:
+    - {post: users, username: uma, password: uma-password, name: Uma, email: uma@example.org}
+    - create: p
+    - complete: mix
+    - {post: authorizations, ownerType: USER, ownerId: uma, resourceType: PROCESS_DEFINITION, resourceId: p,
+        permissionTypes: [UPDATE_USER_TASK]}
+    - {set: glaze, variables: {coats: 2}, user: uma, status: 403}
+    - {post: authorizations, ownerType: USER, ownerId: uma, resourceType: PROCESS_DEFINITION, resourceId: '*',
+        permissionTypes: [UPDATE_PROCESS_INSTANCE]}
+    - {set: glaze, variables: {coats: 2}, user: uma}
+
+- rule: A user task that is being cancelled accepts no variables.
+  differs: Zeebe answers 404 (source only), although the task still exists.
+  model: *kiln
+  steps: [{create: p}, {complete: mix}, {cancel: p}, {set: glaze, variables: {coats: 2}, status: 409}]

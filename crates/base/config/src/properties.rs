@@ -415,14 +415,14 @@ const AFTER_BACKUPS: &[Property] = &[
         "Start a data directory that has run as a drill as an ordinary broker, with everything that the drill did. Set it for one start only.",
     ),
     key(
-        "zeebe.broker.experimental.engine.caches.candidateGroupNameResolution",
-        "true",
-        "Whether a candidate group of a new user task that is the name of a group, and no group's id, is stored as that group's id. The same on all brokers.",
-    ),
-    key(
         "zeebe.broker.timeZone",
         "",
         "Time zone in which cron timers and intervals of days, weeks, months and years are counted, such as Europe/Berlin; the same on all brokers. If not given, that of the machine: TZ, then /etc/localtime.",
+    ),
+    key(
+        "zeebe.broker.experimental.engine.caches.candidateGroupNameResolution",
+        "true",
+        "Whether a candidate group of a new user task that is the name of a group, and no group's id, is stored as that group's id. The same on all brokers.",
     ),
     key(
         "zeebe.broker.experimental.engine.expression.timeout",

@@ -215,7 +215,9 @@ impl Cycle {
             && start_ms <= previous_due_ms
             && interval.is_positive()
         {
-            return interval.next_multiple(start_ms, now_ms.max(previous_due_ms), zone);
+            // A timer that has drifted, in Zeebe or an earlier release, stands for the nearest time.
+            let covered = previous_due_ms.saturating_add(interval.due_in_average_months() / 2);
+            return interval.next_multiple(start_ms, now_ms.max(covered), zone);
         }
         let next = interval.due_after(previous_due_ms, zone);
         Some(match next > now_ms {

@@ -130,13 +130,12 @@ fn find(p: &mut Processing, record: &Record) -> Result<Hierarchy> {
 fn of_rejection(p: &mut Processing, record: &Record) -> Result<Hierarchy> {
     use RecordValue as V;
     let (mut found, key) = (Hierarchy::default(), record.key);
-    // The object may belong to a tenant that is hidden from the client, or be what has failed.
-    if record.rejection.as_ref().is_some_and(|it| {
-        matches!(
-            it.rejection_type,
-            RejectionType::NotFound | RejectionType::ProcessingError
-        )
-    }) {
+    // Reading the object may be what has failed.
+    if record
+        .rejection
+        .as_ref()
+        .is_some_and(|it| it.rejection_type == RejectionType::ProcessingError)
+    {
         return Ok(found);
     }
     let element = match &record.value {
@@ -150,7 +149,11 @@ fn of_rejection(p: &mut Processing, record: &Record) -> Result<Hierarchy> {
         _ => None,
     };
     let element = element.map_or(Key::NONE, Key);
-    if let Some(owner) = owner(p, element)? {
+    // The records of one tenant show nothing of another.
+    if let Some(owner) = owner(p, element)?
+        && let Some((tenant, _)) = p.definitions.tenant_and_id(p.txn, owner.definition)?
+        && tenant == record.tenant
+    {
         found.root_key = root(p, owner.process_instance)?.0;
         if matches!(record.value, V::Incident(_)) {
             found.details = path(p, owner.process_instance, element)?;

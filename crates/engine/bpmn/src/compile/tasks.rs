@@ -85,7 +85,7 @@ impl<'a> Compiler<'_, 'a> {
             // Earlier releases accepted any text, so one that is no expression stays a tag.
             tag_expression: non_empty(decision, "versionTag")
                 .and_then(|tag| skep_feel::Expression::parse(tag.strip_prefix('=')?).ok())
-                .map(|it| Text::Expression(it.into())),
+                .map(Text::Expression),
             decision_id: self.text(decision, "decisionId")?,
             result_variable: non_empty(decision, "resultVariable")?.into(),
             binding: binding(decision)?,

@@ -111,7 +111,7 @@ impl Duration {
 
     /// The length if every month had 30 days. Its sign is correct unless parts with opposite signs
     /// nearly cancel out.
-    fn due_in_average_months(&self) -> i64 {
+    pub(super) fn due_in_average_months(&self) -> i64 {
         let days = i64::from(self.months) * 30 + i64::from(self.days);
         days.saturating_mul(24 * MILLIS_PER_HOUR)
             .saturating_add(self.millis)

@@ -390,14 +390,13 @@ pub(crate) fn activate(
     instruction: values::AdHocSubProcessInstruction,
     activations: Activations,
 ) -> Result<()> {
-    let cancels = instruction.cancel_remaining_instances;
-    p.event(sub_process.key, Intent::Activated, instruction);
-    if cancels {
+    if instruction.cancel_remaining_instances {
         cancel_running(p, sub_process)?;
     }
     for (element, variables) in activations {
         begin(p, sub_process, element, variables)?;
     }
+    p.event(sub_process.key, Intent::Activated, instruction);
     Ok(())
 }
 

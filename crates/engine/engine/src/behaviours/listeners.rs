@@ -15,7 +15,9 @@ use skep_protocol::{Command, ProcessInstanceIntent};
 use crate::behaviours::incidents::{self, Step};
 use crate::behaviours::{events, jobs, variables};
 use crate::instances::ElementInstance;
+use crate::json::Document;
 use crate::processing::{Processing, Result};
+use crate::tables;
 use crate::tables::element_instances::ElementState;
 
 /// Whether no listener of the current step is done yet.
@@ -91,9 +93,24 @@ pub(crate) fn complete(p: &mut Processing, instance: &ElementInstance) -> Result
         } else {
             instance.key
         };
+        if is_after && instance.is_repetition() {
+            fill_unset(p, instance, &document)?;
+        }
         variables::merge_local(p, scope, document)?;
     }
     p.instances
         .change(instance.key, |instance| instance.listeners_done += 1);
     Ok(())
+}
+
+/// The output element of a repetition is null until it is set, and would hide a listener's result.
+fn fill_unset(p: &mut Processing, repetition: &ElementInstance, result: &Document) -> Result<()> {
+    let mut entries = Vec::new();
+    for (name, value) in &result.entries {
+        if tables::variables::get(p.txn, repetition.key, name)?.is_some_and(|it| it.value == "null")
+        {
+            entries.push((name.clone(), value.clone()));
+        }
+    }
+    variables::merge_local(p, repetition.key, Document { entries })
 }

@@ -3,7 +3,7 @@
 use skep_bpmn::model::{Timer as TimerModel, TimerSource, Trigger};
 use skep_bpmn::timer::{Cycle, Date, Duration, TimeZone, TimerError};
 use skep_feel::{Environment, Expression, NoVariables, Value, Zone};
-use skep_protocol::{Key, TimerIntent, values};
+use skep_protocol::{Feature, Key, TimerIntent, values};
 
 use crate::behaviours::incidents::{Failure, Step};
 use crate::behaviours::{expressions, subscriptions};
@@ -23,6 +23,8 @@ pub(crate) struct Schedule {
     pub due_date: i64,
     /// Remaining repetitions, including the next one; -1 for no limit.
     pub repetitions: i32,
+    /// The start date of a cycle, if it has passed.
+    pub missed_start: Option<i64>,
 }
 
 /// The first due date of an element instance's timer; `None` if it is never due.
@@ -112,6 +114,7 @@ fn once(due_date: i64) -> Option<Schedule> {
     Some(Schedule {
         due_date,
         repetitions: 1,
+        missed_start: None,
     })
 }
 
@@ -120,6 +123,10 @@ fn repeated(cycle: &Cycle, now: i64, zone: &TimeZone) -> Option<Schedule> {
     Some(Schedule {
         due_date,
         repetitions: cycle.repetitions(),
+        missed_start: cycle
+            .anchor()
+            .map(|[start, ..]| start)
+            .filter(|start| *start < now),
     })
 }
 
@@ -223,7 +230,9 @@ pub(crate) fn set(p: &mut Processing, timer: values::Timer, schedule: Schedule) 
     let timer = values::Timer {
         due_date: schedule.due_date,
         repetitions: schedule.repetitions,
-        planned_date: None,
+        planned_date: schedule
+            .missed_start
+            .filter(|_| p.supports(Feature::WaitManagement)),
         ..timer
     };
     insert(p, timer)

@@ -68,6 +68,10 @@ pub(crate) fn propagate(p: &mut Processing, from: Key, document: Document) -> Re
             let mut rest = Vec::with_capacity(entries.len());
             for (name, value) in entries {
                 match variables::get(p.txn, scope.key, &name)? {
+                    Some(_) if is_compensated_copy(&scope, &name) => {
+                        set(p, &scope, name.clone(), value.clone(), &mut changes)?;
+                        rest.push((name, value));
+                    }
                     Some(variable) if !json_eq(&variable.value, &value) => {
                         set(p, &scope, name, value, &mut changes)?;
                     }
@@ -83,6 +87,19 @@ pub(crate) fn propagate(p: &mut Processing, from: Key, document: Document) -> Re
     }
     set_all(p, &scope, entries, &mut changes)?;
     conditions::changed(p, &scope, changes)
+}
+
+/// A compensation handler has copies of the variables of completed scopes. Unlike its own inputs,
+/// they do not keep its results from the process.
+fn is_compensated_copy(scope: &ElementInstance, name: &str) -> bool {
+    scope.compensation_key.is_some()
+        && !ad_hoc::keeps_variables(scope)
+        && scope
+            .element()
+            .inputs
+            .as_slice()
+            .iter()
+            .all(|it| *it.target[0] != *name)
 }
 
 fn set_all(

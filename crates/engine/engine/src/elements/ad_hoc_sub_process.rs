@@ -17,12 +17,12 @@ pub(crate) fn activate(
     let elements = ad_hoc::first_elements(p, instance, model)?;
     let job = ad_hoc::prepare_job(p, instance, model)?;
     subscriptions::open(p, instance)?;
+    if let Some(job) = job {
+        jobs::create(p, instance, job)?;
+    }
     lifecycle::activated(p, instance);
     for element in elements {
         ad_hoc::begin(p, instance, element, Document::default())?;
-    }
-    if let Some(job) = job {
-        jobs::create(p, instance, job)?;
     }
     Ok(())
 }

@@ -81,22 +81,7 @@ fn report(
     let history = append(p, &mut agent, report)?;
     reporter.pending += history.iter().filter(|item| !item.is_duplicate).count() as u32;
     if event == AgentInstanceIntent::Created {
-        // The agent outlives a retry of its job, so its first configuration must too.
-        for (_, result) in report
-            .history
-            .iter()
-            .zip(&history)
-            .filter(|(item, _)| item.role == "CONFIGURATION")
-        {
-            if let Some(item) = table.commit_one(p.txn, element.key.0, result.history_item_key)? {
-                reporter.pending -= 1;
-                p.event(
-                    Key(item.history_item_key),
-                    AgentHistoryIntent::Committed,
-                    item,
-                );
-            }
-        }
+        reporter.pending -= commit_configuration(p, table, report, &history)?;
     }
     table.set_reporter(p.txn, element.key.0, &reporter);
     table.set(p.txn, &agent);

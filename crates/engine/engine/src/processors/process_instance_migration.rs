@@ -13,7 +13,7 @@ mod joins;
 mod subscriptions;
 mod tasks;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use skep_bpmn::model::{Element, ElementIndex, INNER_INSTANCE, Process};
@@ -38,6 +38,8 @@ struct Migration {
     target: Arc<Definition>,
     /// Target element ids by source element id.
     mapping: BTreeMap<String, String>,
+    /// The scopes that wait for their start event in order to subscribe.
+    starting: BTreeSet<Key>,
     /// The tasks that replace jobs, by element instance.
     new_tasks: BTreeMap<Key, Properties>,
     /// The compensation subscriptions, by active scope.
@@ -145,10 +147,22 @@ fn check(
         target,
         mapping,
         new_tasks: BTreeMap::new(),
+        starting: BTreeSet::new(),
         compensations: BTreeMap::new(),
     };
     let instances = instance_tree::all(p, root)?;
     for instance in &instances {
+        if instance.subscribes_later {
+            migration.starting.insert(instance.key);
+        }
+        if migration.starting.contains(&instance.flow_scope_key) {
+            // Its incident is really one of its scope, so the plan need not name it.
+            let id = &instance.element().id;
+            migration
+                .mapping
+                .entry(id.to_string())
+                .or_insert_with(|| id.to_string());
+        }
         if let Err(rejection) = checks::instance(p, root, instance, &migration)? {
             return Ok(Err(rejection));
         }

@@ -462,7 +462,7 @@ fn a_token_that_waits_at_a_mapped_join_goes_along() {
 #[test]
 fn a_join_that_cannot_take_its_tokens_is_refused() {
     let from = joined("p", "a", "fork");
-    let kind = RejectionType::InvalidState;
+    let kind = RejectionType::InvalidArgument;
     let smaller = ProcessBuilder::new("q")
         .start()
         .parallel_gateway("fork")

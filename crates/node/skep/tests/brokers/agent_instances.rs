@@ -134,6 +134,12 @@ fn history_is_committed_only_under_the_completing_lease() {
     );
     let key = agent.rsplit('/').next().unwrap();
     assert!(text(&conflict["detail"]).ends_with(&format!("agent instance with key '{key}'.")));
+    api.call(
+        "PATCH",
+        &agent,
+        &report(&failing, &[item("answer", "USER")]),
+        200,
+    );
     api.end(&failing, "failure", false);
 
     let job = api.activate();
@@ -144,10 +150,11 @@ fn history_is_committed_only_under_the_completing_lease() {
         json!([{"toolCallId": "1", "toolName": "refund", "arguments": {"sum": 3}}]);
     let turn = [configuration(), answer];
     let first = api.call("PATCH", &agent, &report(&job, &turn), 200);
-    assert_eq!(first["createdHistory"][0]["isDuplicate"], false);
+    assert_eq!(first["createdHistory"][0]["isDuplicate"], true);
+    assert_eq!(first["createdHistory"][1]["isDuplicate"], false);
     let history = format!("{agent}/history");
-    api.found(&history, &json!({"commitStatus": "PENDING"}), 2);
-    api.found(&history, &json!({}), 0);
+    api.found(&history, &json!({"commitStatus": "PENDING"}), 1);
+    api.found(&history, &json!({}), 1);
     api.end(&job, "completion", false);
 
     let next = api.activate();
@@ -205,6 +212,12 @@ fn agent_continues_after_migration_and_restore() {
     let (place, _broker, api) = start();
     let job = api.activate();
     let agent = api.create(&job);
+    api.call(
+        "PATCH",
+        &agent,
+        &report(&job, &[item("question", "USER")]),
+        200,
+    );
     deploy(&place, &MODEL.replace("\"advise\"", "\"counsel\""));
     let counsel = json!({"elementId": "counsel"});
     let target = &api.found("/agent-definitions", &counsel, 1)[0];

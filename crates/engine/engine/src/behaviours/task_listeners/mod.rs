@@ -411,7 +411,11 @@ pub(crate) fn deny(p: &mut Processing, command: &Command, value: &UserTask) -> R
             Key(document.scope_key),
         );
         let key = Key(transition.document_key);
-        p.event(key, VariableDocumentIntent::UpdateDenied, document);
+        let waiting = transition
+            .asked
+            .clone()
+            .map_or(Waiting::Nobody, Waiting::Parked);
+        waiting.tell(p, key, VariableDocumentIntent::UpdateDenied, document);
     }
     let mut reason = format!("{what} with key '{about}' was denied by Task Listener.");
     if !value.denied_reason.is_empty() {

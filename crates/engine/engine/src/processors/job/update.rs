@@ -38,14 +38,15 @@ pub(super) fn process(p: &mut Processing, command: &Command, value: &values::Job
     }
     let mut after = before.clone();
     let mut events = Vec::new();
-    if retries {
-        after.job.retries = value.retries;
-        events.push((JobIntent::RetriesUpdated, after.job.clone()));
-    }
     if timeout {
         after.job.timeout = value.timeout;
         after.job.deadline = p.now().saturating_add(value.timeout);
         events.push((JobIntent::TimeoutUpdated, after.job.clone()));
+    }
+    // Last, since some clients cannot read a job whose state is TIMEOUT_UPDATED.
+    if retries {
+        after.job.retries = value.retries;
+        events.push((JobIntent::RetriesUpdated, after.job.clone()));
     }
     if has(job_attributes::PRIORITY) {
         after.job.priority = value.priority;

@@ -120,9 +120,10 @@ pub(super) fn subscribable(
 /// Whether an element instance has open subscriptions after the migration.
 pub(super) fn opens(after: &ElementInstance) -> bool {
     // While it is activating, it opens them itself later, after its incident is resolved or its
-    // listeners are done. One that is being terminated waits for its listeners alone.
-    let has_none = [ElementState::Activating, ElementState::Terminating].contains(&after.state);
-    !has_none && after.interrupted_by.is_none()
+    // listeners are done. One that ends waits for its listeners alone.
+    after.state == ElementState::Activated
+        && !after.subscribes_later
+        && after.interrupted_by.is_none()
 }
 
 /// The target events that take over a subscription of this element instance instead of opening one.

@@ -130,7 +130,9 @@ pub(super) fn instance(
 }
 
 fn element(instance: &ElementInstance, migration: &Migration) -> Possible {
-    supported(instance)?;
+    if !migration.starting.contains(&instance.flow_scope_key) {
+        supported(instance)?;
+    }
     let (element, id) = (instance.element(), &instance.element().id);
     let Some(after) = migration.become_of(instance) else {
         return Err(format!(
