@@ -171,3 +171,17 @@
         COMPENSATION_SUBSCRIPTION CREATED: [{compensableActivityId: book},
           {compensableActivityId: trip#innerInstance}, {compensableActivityId: trip}]
     - count: {COMPENSATION_SUBSCRIPTION DELETED: 3}
+
+- rule: A handler keeps a large value of its sub-process when the process's variable of that name changes.
+  model: |
+    start -> trip -> undo
+    undo: throw compensate
+    trip: subProcess in:ticket==ticket
+      start2 -> book
+      booked: boundary on=book handler=refund
+      refund: job isForCompensation
+  steps:
+    - {create: p, variables: {ticket: $text:4000}}
+    - complete: book
+    - {set: p, variables: {ticket: other}}
+    - {activate: refund, answer: {jobs: [{variables: {ticket: $text:4000}}]}}

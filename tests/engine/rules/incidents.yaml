@@ -503,3 +503,39 @@
     - {set: p, variables: {season: spring}}
     - resolve: price
     - variables: {p: {season: spring, fee: 4}}
+
+- rule: Resolving an incident of a scope's subscriptions does not repeat the outputs of its start event.
+  differs: Zeebe repeats them (source only), which changes the variables again.
+  model: |
+    start: start out:n==n+1
+    start -> pack
+    stop: eventSubProcess
+      withdrawn: start message=withdrawn key==order
+  steps:
+    - {create: p, variables: {n: 0}}
+    - resolve: start
+    - {set: p, variables: {order: k}}
+    - resolve: start
+    - jobs: [pack]
+    - variables: {p: {n: 1, order: k}}
+
+- rule: The variables of a start message do not overwrite the correction of such an incident.
+  model: |
+    placed: start message=placed
+    placed -> pack
+    stop: eventSubProcess
+      withdrawn: start message=withdrawn key==order
+  steps:
+    - {publish: placed, variables: {order: null, street: old}}
+    - {set: p, variables: {order: k, street: new}}
+    - resolve: placed
+    - jobs: [pack]
+    - variables: {p: {order: k, street: new}}
+
+- rule: The incident of a timer has the warnings of its expression.
+  model: |
+    start -> rest
+    rest: catch duration==pause
+  steps:
+    - create: p
+    - records: {INCIDENT CREATED: {errorMessage: ~NO_VARIABLE_FOUND}}

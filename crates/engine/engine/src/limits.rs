@@ -54,8 +54,7 @@ pub const JOB_BATCH_BYTES_MAX: usize = (4 << 20) - (8 << 10);
 /// sees the loop's collections, so the log would otherwise grow with the square of their length.
 pub const JOB_VARIABLES_RECORDED_BYTES_MAX: usize = 4 << 10;
 
-/// Size from which a variable counts as large: its parsed value is cached, and compensation
-/// handlers get no copy of it if they see it anyway.
+/// Size from which a variable counts as large: its parsed value is cached.
 pub const LARGE_VARIABLE_BYTES: usize = 1 << 10;
 
 /// Number of large variables whose parsed values are cached. A lookup compares with each.

@@ -50,8 +50,8 @@ pub(crate) struct Remembered {
     pub parsed_variables: ParsedVariables,
     /// By scope, and by the id of the activity if a throw event names one.
     compensation_cursors: FxHashMap<Key, BTreeMap<Option<Arc<str>>, CompensationCursor>>,
-    /// The variables of the scopes around the last compensated activity, by their subscriptions.
-    pub compensated_scopes: Vec<(Key, Arc<Document>)>,
+    /// The subscription, element id and variables of each scope around the last compensated activity.
+    pub compensated_scopes: Vec<(Key, String, Arc<Document>)>,
 }
 
 /// How far the compensation subscriptions of a scope have been searched.

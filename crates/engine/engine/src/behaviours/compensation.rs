@@ -230,28 +230,33 @@ fn next_in(
     }
 }
 
-/// Gives a handler the local variables of the completed scopes around its activity. A large value
-/// that it sees anyway, such as the output collection of a loop, is not copied to each handler.
+/// Gives a handler the local variables of the completed scopes around its activity. The output
+/// collection of a loop grows with the number of handlers, so it is not copied if they see it anyway.
 fn restore_variables(p: &mut Processing, handler: Key, path: &[Key]) -> Result<()> {
+    let process = p.existing_instance(handler)?.process.clone();
     let cached = std::mem::take(&mut p.remembered.compensated_scopes);
     for (depth, &key) in path.iter().enumerate() {
-        let local = match cached.get(depth) {
-            Some((known, local)) if *known == key => Arc::clone(local),
+        let (id, local) = match cached.get(depth) {
+            Some((known, id, local)) if *known == key => (id.clone(), Arc::clone(local)),
             _ => {
-                let local = Document::parse(&existing(p, key)?.variables);
-                Arc::new(local.expect("variables make a document"))
+                let scope = existing(p, key)?;
+                let local = Document::parse(&scope.variables).expect("variables make a document");
+                (scope.compensable_activity_id, Arc::new(local))
             }
         };
+        let collection = process
+            .element_by_id(&id)
+            .and_then(|it| it.multi_instance.as_ref()?.output_collection.as_deref());
         let mut entries = Vec::new();
         for (name, value) in &local.entries {
-            if value.len() < limits::LARGE_VARIABLE_BYTES
+            if collection != Some(name.as_str())
                 || variables::visible(p, handler, name)?.as_ref() != Some(value)
             {
                 entries.push((name.clone(), value.clone()));
             }
         }
         variables::merge_local(p, handler, Document { entries })?;
-        p.remembered.compensated_scopes.push((key, local));
+        p.remembered.compensated_scopes.push((key, id, local));
     }
     Ok(())
 }

@@ -269,7 +269,8 @@ pub(crate) fn fail(
 /// The rejection of a message that no instance waits for.
 pub(crate) fn nobody_waits(message: &values::Message) -> Rejection {
     Rejection::not_found(format!(
-        "Expected to correlate message '{}' with correlation key '{}', but no process instance waits for it, and it starts none",
+        "Expected to correlate message '{}' with correlation key '{}', but no process instance waits for it, and it starts none. \
+         A process is not started again while it has an active process instance with the same correlation key",
         message.name, message.correlation_key
     ))
 }

@@ -209,12 +209,17 @@ pub(crate) fn evaluate_as(
 
 /// The incident for a value of the wrong type.
 pub(crate) fn wrong_type(expression: &Expression, expected: &str, evaluation: &Evaluation) -> Stop {
-    let mut message = format!(
+    let message = format!(
         "Expected result of the expression '{}' to be {expected}, but was '{}'.",
         expression.source(),
         evaluation.value.type_name()
     );
-    if !evaluation.warnings.is_empty() {
+    invalid(message, Some(evaluation))
+}
+
+/// The incident for an invalid value, with the warnings of the evaluation that gave it.
+pub(crate) fn invalid(mut message: String, evaluation: Option<&Evaluation>) -> Stop {
+    if let Some(evaluation) = evaluation.filter(|it| !it.warnings.is_empty()) {
         message.push_str(" The evaluation reported the following warnings:");
         for warning in &evaluation.warnings {
             message.push_str(&format!("\n{warning}"));

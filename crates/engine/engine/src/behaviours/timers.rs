@@ -5,7 +5,7 @@ use skep_bpmn::timer::{Cycle, Date, Duration, TimeZone, TimerError};
 use skep_feel::{Environment, Expression, NoVariables, Value, Zone};
 use skep_protocol::{Feature, Key, TimerIntent, values};
 
-use crate::behaviours::incidents::{Failure, Step};
+use crate::behaviours::incidents::Step;
 use crate::behaviours::{expressions, subscriptions};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
@@ -33,12 +33,21 @@ pub(crate) fn schedule(
     scope: Key,
     timer: &TimerModel,
 ) -> Step<Option<Schedule>> {
-    let value = match expression(timer) {
-        Some(expression) => Some(expressions::evaluate(p, scope, expression)?.value),
-        None => None,
-    };
-    schedule_from(timer, value.as_ref(), p.now(), &p.config.time_zone)
-        .map_err(Failure::extract_value)
+    let (now, zone) = (p.now(), p.config.time_zone.clone());
+    evaluate(p, scope, timer, |it| schedule_from(timer, it, now, &zone))
+}
+
+/// Evaluates a timer's expression, if it has one, and reads the result.
+fn evaluate<T>(
+    p: &mut Processing,
+    scope: Key,
+    timer: &TimerModel,
+    read: impl FnOnce(Option<&Value>) -> Times<T>,
+) -> Step<T> {
+    let evaluation = expression(timer).map(|it| expressions::evaluate(p, scope, it));
+    let evaluation = evaluation.transpose()?;
+    read(evaluation.as_ref().map(|it| &it.value))
+        .map_err(|message| expressions::invalid(message, evaluation.as_ref()))
 }
 
 /// The first due date of a timer that is evaluated without an instance; `None` if it is never due.
@@ -279,10 +288,7 @@ fn continue_cycle(p: &mut Processing, owner: &ElementInstance, rest: values::Tim
     else {
         return Ok(());
     };
-    let value = expression(model).map(|it| Ok(expressions::evaluate(p, owner.key, it)?.value));
-    let cycle = value
-        .transpose()
-        .and_then(|value| cycle(source, value.as_ref()).map_err(Failure::extract_value));
+    let cycle = evaluate(p, owner.key, model, |value| cycle(source, value));
     set_next(p, cycle.as_ref().ok(), rest)?;
     cycle.map(drop)
 }

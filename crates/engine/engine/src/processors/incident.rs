@@ -1,5 +1,6 @@
 //! INCIDENT: an operator resolves an incident.
 
+use skep_bpmn::model::{ElementKind, ListenerEvent};
 use skep_protocol::values::{self, IncidentErrorType};
 use skep_protocol::{Command, IncidentIntent, Key, ProcessInstanceIntent, Rejection};
 
@@ -75,8 +76,9 @@ fn resolve_of_element(
 ) -> Result<()> {
     let instance = p.existing_instance(Key(incident.element_instance_key))?;
     let message = incident.error_message.clone();
+    let listeners_done = progress(&instance, &incident);
     answer(p, command, incident);
-    repeat(p, &instance)?;
+    repeat(p, &instance, listeners_done)?;
     let step = timers::resume_cycles(p, &instance, &message);
     behaviour::raise_if_stopped(p, &instance, step).map(drop)
 }
@@ -86,8 +88,22 @@ fn answer(p: &mut Processing, command: &Command, incident: values::Incident) {
     p.respond(command.key, IncidentIntent::Resolved, incident);
 }
 
+/// Where the failed step continues, as a number of completed listeners; 0 includes the mappings.
+///
+/// If only the subscriptions of a start event's scope failed, the event's own work stays done:
+/// repeating it would overwrite the corrected variables.
+fn progress(instance: &ElementInstance, incident: &values::Incident) -> u32 {
+    let element = instance.element();
+    match element.kind {
+        ElementKind::StartEvent(_) if incident.variable_scope_key == instance.flow_scope_key.0 => {
+            element.listeners_at(ListenerEvent::End).count().max(1) as u32
+        }
+        _ => 0,
+    }
+}
+
 /// Repeats the failed step.
-fn repeat(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
+fn repeat(p: &mut Processing, instance: &ElementInstance, listeners_done: u32) -> Result<()> {
     let intent = match instance.state {
         ElementState::Activating => ProcessInstanceIntent::ActivateElement,
         ElementState::Completing => ProcessInstanceIntent::CompleteElement,
@@ -102,7 +118,7 @@ fn repeat(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
         }
     };
     p.instances
-        .change(instance.key, |instance| instance.listeners_done = 0);
+        .change(instance.key, |it| it.listeners_done = listeners_done);
     p.follow_up(Command::new(instance.key, intent, instance.value()));
     Ok(())
 }
