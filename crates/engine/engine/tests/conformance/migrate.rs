@@ -440,7 +440,7 @@ fn joined(process: &str, element: &str, fork: &str) -> String {
 #[test]
 fn a_token_that_waits_at_a_mapped_join_goes_along() {
     let from = joined("p", "a", "fork");
-    let kind = RejectionType::InvalidState;
+    let kind = RejectionType::InvalidArgument;
     let unmapped = "no mapping instruction defined for joining gateway with id 'join'";
     let to = joined("q", "b", "fork");
     assert_refused(&from, &to, &[("a", "b")], kind, unmapped);
