@@ -42,7 +42,7 @@
     - jobs: [ship]
     - count: {TIMER CANCELED: 1}
 
-- rule: A cycle that ended in an incident begins again.
+- rule: A cycle that ended in an incident continues.
   model: |
     start -> wait
     remind: boundary on=wait nonInterrupting cycle==plan
@@ -74,3 +74,40 @@
     - upgrade: 5
     - clock: 2031-03-29T00:00:00Z
     - records: {TIMER CREATED: {dueDate: $time:2031-04-30T06:00:00Z}}
+
+- rule: A dated cycle that ended in an incident has only its future runs.
+  model: |
+    start -> wait
+    remind: boundary on=wait nonInterrupting cycle==plan
+  steps:
+    - {create: p, variables: &dated {plan: "R3/2031-01-06T01:00:00Z/PT1H"}}
+    - {set: p, variables: {plan: 7}}
+    - clock: 70m
+    - upgrade: 5
+    - {set: p, variables: *dated}
+    - resolve: wait
+    - count: {remind COMPLETED: 1}
+    - records: {TIMER CREATED: {dueDate: $time:2031-01-06T02:00:00Z, repetitions: 2}}
+
+- rule: A version that was replaced before the upgrade repeats no run when it is reinstated.
+  model: *payroll
+  steps:
+    - deploy: start
+    - upgrade: 5
+    - post: resources/$definition:p/deletion
+    - count: {p COMPLETED: 1}
+    - records: {TIMER CREATED: {dueDate: $time:2031-01-25T06:00:00Z}}
+
+- rule: An instance with an incident before its start event can be migrated.
+  model: |
+    placed: start message=placed
+    placed -> pack
+    stop: eventSubProcess
+      withdrawn: start message=withdrawn key==mistyped
+  steps:
+    - publish: placed
+    - upgrade: 5
+    - deploy: "placed: start message=placed\nplaced -> ship"
+    - {migrate: p, map: {pack: ship}}
+    - resolve: p
+    - jobs: [ship]

@@ -548,3 +548,114 @@
     - complete: sow
     - incidents: []
     - jobs: [plan]
+
+- rule: Joins of different inner instances can follow each other, and outlast a condition that cancels nothing.
+  model: |
+    start -> cook
+    cook: adHocSubProcess adHoc.activeElementsCollection==menu completionCondition==true cancelRemainingInstances=false
+      peel -> and1 -> and2 -> serve
+      boil -> and1
+      fry -> and2
+  steps:
+    - {create: p, variables: {menu: [peel, boil, fry]}}
+    - complete: peel
+    - complete: fry
+    - complete: boil
+    - complete: serve
+    - active: []
+
+- rule: A token at a join of different inner instances is migrated.
+  model: &cook-join |
+    start -> cook
+    cook: adHocSubProcess adHoc.activeElementsCollection==menu
+      peel -> and -> serve
+      boil -> and
+  steps:
+    - {create: p, variables: {menu: [peel, boil]}}
+    - complete: peel
+    - deploy: {next.bpmn: *cook-join}
+    - {migrate: p, map: {cook: cook, boil: boil, and: and, peel-and: peel-and}}
+    - complete: boil
+    - complete: serve
+    - active: []
+
+- rule: An inclusive join of different inner instances continues after its incident.
+  model: |
+    start -> cook
+    cook: adHocSubProcess adHoc.activeElementsCollection==menu
+      peel -> or -[= guests > 1]-> serve
+      boil -> or
+  steps:
+    - &cook-both {create: p, variables: {menu: [peel, boil]}}
+    - complete: peel
+    - complete: boil
+    - count: {INCIDENT CREATED or: 1}
+    - {set: p, variables: {guests: 2}}
+    - resolve: or
+    - complete: serve
+    - active: []
+
+- rule: Each iteration of an ad-hoc sub-process has its own join, which runs its listener.
+  model: |
+    start -> cook
+    cook: adHocSubProcess adHoc.activeElementsCollection==menu each==[1,2]
+      peel -> and -> serve
+      boil -> and
+      peel: task
+      and: and listener:start=taste
+  steps:
+    - *cook-both
+    - complete: boil
+    - complete: taste
+    - jobs: [boil, serve]
+    - complete: boil
+    - complete: taste
+    - complete: serve
+    - complete: serve
+    - active: []
+
+- rule: Elements that a worker activates join, and the worker is asked again afterwards.
+  model: |
+    start -> cook
+    cook: adHocSubProcess job=cook
+      peel -> and -> serve
+      boil -> and
+  steps:
+    - create: p
+    - {complete: cook, result: {type: adHocSubProcess, activateElements: [{elementId: peel}, {elementId: boil}]}}
+    - complete: peel
+    - complete: boil
+    - complete: serve
+    - {complete: cook, result: {type: adHocSubProcess, isCompletionConditionFulfilled: true}}
+    - active: []
+
+- rule: A modification activates a join of different inner instances without waiting.
+  model: *cook-join
+  steps:
+    - {create: p, variables: {menu: [boil]}}
+    - {modify: p, activateInstructions: [{elementId: and}]}
+    - complete: serve
+    - complete: boil
+    - {modify: p, terminateInstructions: [{elementInstanceKey: $element:cook}]}
+    - count: {cook TERMINATED: 1, serve COMPLETED: 1}
+
+- rule: A boundary event ends an ad-hoc sub-process with a waiting join.
+  model: |
+    start -> cook
+    cook: adHocSubProcess adHoc.activeElementsCollection==menu
+      peel -> and -> serve
+      boil -> and
+    fire: boundary on=cook signal=fire
+  steps: [*cook-both, {complete: peel}, {signal: fire}, {count: {and ACTIVATED: 0, p COMPLETED: 1}}]
+
+- rule: Each flow that leaves a join of different inner instances has its own inner instance.
+  model: |
+    start -> cook
+    cook: adHocSubProcess adHoc.activeElementsCollection==menu
+      peel -> and -> serve
+      boil -> and -> wash
+  steps:
+    - {create: p, variables: {menu: [peel, boil]}}
+    - complete: peel
+    - complete: boil
+    - records: {serve ACTIVATED: {flowScopeKey: {not: $element:wash@flowScopeKey}}}

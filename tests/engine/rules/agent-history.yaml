@@ -101,7 +101,6 @@
     - records: {AGENT_INSTANCE COMPLETED: {metrics: {inputTokens: 23}}}
 
 - rule: The record of a committed item has neither content nor usage.
-  differs: Zeebe has -1 for each metric. Skep lacks these fields.
   model: *tutor
   steps:
     - create: p
@@ -109,7 +108,7 @@
     - *begin
     - *report
     - *finish
-    - records: {AGENT_HISTORY COMMITTED: {content: [], toolCalls: [], metrics: {}}}
+    - records: {AGENT_HISTORY COMMITTED: {content: [], toolCalls: [], metrics: {inputTokens: -1}}}
 
 - rule: An item that a later activation repeats is stored again, and its usage counts again.
   differs: Zeebe counts it once for each item id. Skep shows what all attempts used.
@@ -126,8 +125,7 @@
     - records: {AGENT_HISTORY COMMITTED: {historyItemId: reply}, AGENT_HISTORY DISCARDED: {historyItemId: reply}}
     - {get: *agent, answer: {metrics: {inputTokens: 40, modelCalls: 2}}}
 
-- rule: The late report of a superseded activation is refused, and leaves the items of the current one alone.
-  differs: Zeebe counts its usage and discards its items. Skep lacks this, so that usage is missing.
+- rule: The late report of a superseded activation counts once, and leaves the items of the current one alone.
   model: *tutor
   steps:
     - create: p
@@ -136,10 +134,11 @@
     - *retry
     - {activate: teach, withLease: true, as: second}
     - {patch: *agent, body: {<<: *first, jobLeaseToken: $answer:second.jobs.0.jobLeaseToken, history: [*paid]}}
-    - {<<: *report, status: 404}
+    - *report
+    - *report
     - {complete: teach, jobLeaseToken: $answer:second.jobs.0.jobLeaseToken}
-    - records: {AGENT_HISTORY DISCARDED: [], AGENT_HISTORY COMMITTED: {historyItemId: question}}
-    - {get: *agent, answer: {metrics: {inputTokens: 3}}}
+    - records: {AGENT_HISTORY DISCARDED: [{content: []}], AGENT_HISTORY COMMITTED: {historyItemId: question}}
+    - {get: *agent, answer: {metrics: {inputTokens: 23}}}
 
 - rule: A later configuration changes only what it names, at once, and even if it is discarded.
   differs: Zeebe applies it only when it is committed. Skep shows the configuration that was really used.
@@ -267,22 +266,20 @@
     - *finish
     - {post: "agent-instances/$agent_instance:/history/search", answer: {items: [{role: CONFIGURATION}]}}
 
-- rule: An agent is recorded after its first items.
-  differs: Zeebe records the agent first. Only the order of records differs.
+- rule: An agent is recorded before its first items.
   model: *tutor
   steps:
     - create: p
     - *lease
     - *begin
-    - order: [AGENT_HISTORY CREATED, AGENT_HISTORY COMMITTED, AGENT_INSTANCE CREATED]
+    - order: [AGENT_INSTANCE CREATED, AGENT_HISTORY CREATED, AGENT_HISTORY COMMITTED]
 
-- rule: A process is not found as the element of an agent.
-  differs: Zeebe answers 400. Only the status differs.
+- rule: A process is invalid as the element of an agent.
   model: *tutor
   steps:
     - create: p
     - *lease
-    - {post: agent-instances, body: {<<: *new, elementInstanceKey: $element:p}, status: 404}
+    - {post: agent-instances, body: {<<: *new, elementInstanceKey: $element:p}, status: 400}
 
 - rule: An item that repeats an id within one report is a duplicate.
   differs: Zeebe answers 400 (source only). Requests that released versions accept stay accepted.

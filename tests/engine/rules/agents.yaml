@@ -57,3 +57,74 @@
         other: job each==[1,2] agentDefinition.agentType=aiAgentTask
     - {migrate: p, map: {advise: other}, status: 409}
     - {migrate: p, map: {advise: plain}, status: 409}
+
+- rule: A multi-instance element has one agent definition, with its own name and type.
+  model: "start -> sort\nsort: job name=Sorter agentDefinition.agentType=aiAgentTask each==piles"
+  steps:
+    - deploy: |
+        start -> plan
+        plan: adHocSubProcess name=Planner job=plan agentDefinition.agentType=aiAgentSubProcess each==piles
+          look
+    - records:
+        AGENT_DEFINITION CREATED:
+          - {elementId: sort, name: Sorter, agentType: AI_AGENT_TASK, processDefinitionKey: $definition:p#1}
+          - {elementId: plan, name: Planner, agentType: AI_AGENT_SUB_PROCESS, bpmnProcessId: p}
+
+- rule: All agents of a called instance complete when it ends, and those of its caller stay.
+  model:
+    p.bpmn: |
+      start -> coach
+      start -> ask
+      coach: job job=tutor agentDefinition.agentType=external
+      ask: callActivity calls=class
+    class.bpmn: "class: process\n  start -> tutor -> mark\n  tutor: job agentDefinition.agentType=external each==[1,2]"
+  steps:
+    - create: p
+    - &tutorLease {activate: tutor, withLease: true, maxJobsToActivate: 1, as: held}
+    - &tutorBegin
+      post: agent-instances
+      body:
+        <<: &tutorJob
+          elementInstanceKey: $answer:held.jobs.0.elementInstanceKey
+          jobKey: $answer:held.jobs.0.jobKey
+          jobLeaseToken: &tutorToken $answer:held.jobs.0.jobLeaseToken
+        history:
+          - <<: &tutorItem
+              loopIteration: 1
+              producedAt: 2031-01-06T00:00:00Z
+              content: &tutorText [{contentType: TEXT, text: Explain it.}]
+            historyItemId: setup
+            role: CONFIGURATION
+            model: small
+            provider: local
+            systemPrompt: *tutorText
+    - *tutorLease
+    - *tutorBegin
+    - &tutorDone {complete: $answer:held.jobs.0.jobKey, jobLeaseToken: *tutorToken}
+    - *tutorLease
+    - *tutorBegin
+    - *tutorDone
+    - count: {AGENT_INSTANCE COMPLETED: 0}
+    - complete: mark
+    - records: {AGENT_INSTANCE COMPLETED: [{elementId: tutor}, {elementId: tutor}]}
+
+- rule: A completed agent keeps the usage of its discarded items.
+  model: "start -> tutor\ntutor: job agentDefinition.agentType=external each==[1]"
+  steps:
+    - create: p
+    - *tutorLease
+    - *tutorBegin
+    - patch: agent-instances/$agent_instance:tutor
+      body:
+        <<: *tutorJob
+        history: [&tutorAnswer {<<: *tutorItem, historyItemId: lost, role: ASSISTANT, metrics: {inputTokens: 7}}]
+    - {fail: tutor, retries: 1, jobLeaseToken: *tutorToken}
+    - *tutorLease
+    - patch: agent-instances/$agent_instance:tutor
+      body: {<<: *tutorJob, history: [{<<: *tutorAnswer, historyItemId: kept}]}
+    - *tutorDone
+    - order: [AGENT_HISTORY DISCARDED, AGENT_INSTANCE COMPLETED]
+    - records:
+        AGENT_HISTORY DISCARDED: [{historyItemId: lost}]
+        AGENT_HISTORY COMMITTED: {historyItemId: kept}
+        AGENT_INSTANCE COMPLETED: {metrics: {inputTokens: 14, modelCalls: 2}}

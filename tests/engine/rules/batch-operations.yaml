@@ -115,9 +115,41 @@
     - *done
     - {get: *batch, answer: {operationsFailedCount: 1}}
 
-- rule: A batch without items records one chunk.
-  differs: Zeebe records none. Only the records differ.
+- rule: A batch without items records no chunk.
   steps:
     - {post: process-instances/cancellation, filter: *all6}
     - *done
-    - count: {BATCH_OPERATION_CHUNK CREATED: 1}
+    - count: {BATCH_OPERATION_CHUNK CREATED: 0}
+
+- rule: A batch is created on every partition, and completes once.
+  settings: &laundries
+    ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT: 3
+  model: start -> wash
+  steps:
+    - create: p
+    - create: p
+    - create: p
+    - {post: process-instances/cancellation, filter: {processDefinitionId: p}}
+    - until: BATCH_OPERATION_LIFECYCLE_MANAGEMENT COMPLETED
+    - active: []
+    - count: {BATCH_OPERATION_CREATION CREATED: 3, BATCH_OPERATION_LIFECYCLE_MANAGEMENT COMPLETED: 1}
+
+- rule: The leading partition records the end of each part of a batch.
+  differs: In Zeebe the other partitions record theirs too. In Skep each part counts once.
+  settings: *laundries
+  steps:
+    - {post: process-instances/cancellation, filter: {processDefinitionId: p}}
+    - until: BATCH_OPERATION_LIFECYCLE_MANAGEMENT COMPLETED
+    - count: {BATCH_OPERATION_PARTITION_LIFECYCLE PARTITION_COMPLETED: 3}
+
+- rule: A batch can move a token to an exclusive join, from which it continues.
+  model: |
+    start -> xor -[= dirty]-> wash -> xor2 -> dry
+    xor -[default]-> xor2
+  steps:
+    - {create: p, variables: {dirty: true}}
+    - post: process-instances/modification
+      filter: {processDefinitionId: p}
+      moveInstructions: [{sourceElementId: wash, targetElementId: xor2}]
+    - until: BATCH_OPERATION_LIFECYCLE_MANAGEMENT COMPLETED
+    - active: [p, dry]

@@ -146,8 +146,7 @@
     - clock: 2h
     - incidents: [bake IO_MAPPING_ERROR]
 
-- rule: The termination of a sub-process's content has no event of its batch.
-  differs: Zeebe writes PROCESS_INSTANCE_BATCH TERMINATED. Skep lacks this record.
+- rule: The termination of a sub-process's content has an event of its batch.
   model: |
     start -> stay
     stay: subProcess
@@ -157,4 +156,4 @@
     - create: p
     - clock: 8h
     - order: [stay TERMINATING, sleep TERMINATING]
-    - count: {PROCESS_INSTANCE_BATCH TERMINATED: 0}
+    - count: {PROCESS_INSTANCE_BATCH TERMINATED: 1}

@@ -50,3 +50,8 @@
     - create: p
     - cancel: p
     - {cancel: p, status: 409}
+
+- rule: The rejected cancellation of an unknown instance names no root.
+  steps:
+    - {post: process-instances/2251799813999999/cancellation, status: 404}
+    - records: {"!PROCESS_INSTANCE CANCEL": {rootProcessInstanceKey: -1}}

@@ -65,15 +65,14 @@
     - cancel: p
     - count: {COMPENSATION_SUBSCRIPTION DELETED: 3}
 
-- rule: A cancellation terminates the handlers before it deletes the subscriptions.
-  differs: Zeebe deletes them first. Only the order of records differs.
+- rule: A cancellation deletes the subscriptions before it terminates the handlers.
   model: *party
   steps:
     - create: p
     - complete: hall
     - complete: band
     - cancel: p
-    - order: [undoHall TERMINATED, COMPENSATION_SUBSCRIPTION DELETED]
+    - order: [COMPENSATION_SUBSCRIPTION DELETED, undoHall TERMINATED]
 
 - rule: A handler applies its mappings, and continues after incidents of its inputs, its job and its outputs.
   model: |
@@ -512,8 +511,7 @@
     - complete: hall
     - order: [COMPENSATION_SUBSCRIPTION TRIGGERED, undoHall ACTIVATING]
 
-- rule: Of a sub-process without a handler, only the subscriptions inside it are triggered and completed.
-  differs: Zeebe also records both for the sub-process. Skep lacks these records.
+- rule: The subscription of a sub-process without a handler is triggered and completed with those inside it.
   model: |
     start -> music -> abort
     abort: end compensate
@@ -526,8 +524,8 @@
     - complete: band
     - complete: undoBand
     - records:
-        COMPENSATION_SUBSCRIPTION TRIGGERED: [{compensationHandlerId: undoBand}]
-        COMPENSATION_SUBSCRIPTION COMPLETED: [{compensationHandlerId: undoBand}]
+        COMPENSATION_SUBSCRIPTION TRIGGERED: [{compensableActivityId: music}, {compensationHandlerId: undoBand}]
+        COMPENSATION_SUBSCRIPTION COMPLETED: [{compensationHandlerId: undoBand}, {compensableActivityId: music}]
 
 - rule: Of a multi-instance handler, only the body has the event type COMPENSATION.
   model: |

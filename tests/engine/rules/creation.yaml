@@ -207,3 +207,21 @@
     - {set: xor, variables: {litres: 2}}
     - resolve: xor
     - order: [end2 COMPLETED, p COMPLETING]
+
+- rule: A version tag selects the last version that has it, also for a request that awaits the result.
+  model: "p: process versionTag.value=wool\n  start1"
+  steps:
+    - deploy: "p: process versionTag.value=wool\n  start2"
+    - deploy: "p: process versionTag.value=silk\n  start3"
+    - {create: p, processDefinitionVersionTag: wool, answer: {processDefinitionVersion: 2}}
+    - {create: p, processDefinitionVersionTag: wool, awaitCompletion: true, answer: {processDefinitionVersion: 2}}
+    - count: {start2 COMPLETED: 2}
+
+- rule: The version tag of a creation must exist, and excludes a version number and a definition key.
+  model: "p: process versionTag.value=wool\n  start"
+  steps:
+    - {create: p, processDefinitionVersionTag: silk, status: 404}
+    - {create: p, processDefinitionVersionTag: wool, processDefinitionVersion: 1, status: 400}
+    - {create: p, processDefinitionVersionTag: wool, processDefinitionKey: $definition:p, status: 400}
+    - {post: process-instances, processDefinitionVersionTag: wool, processDefinitionKey: $definition:p, status: 400}
+    - count: {p ACTIVATED: 0}

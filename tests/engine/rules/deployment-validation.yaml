@@ -374,3 +374,11 @@
           late -> revert
       status: 409
       answer: ~feature level 5
+
+- rule: Two boundary events of one activity cannot wait for one message name, even with different keys.
+  steps:
+    - deploy: |
+        start -> pack
+        a: boundary on=pack message=stop key==buyer
+        b: boundary on=pack message=stop key==seller
+      status: 400

@@ -15,7 +15,7 @@
         DEPLOYMENT CREATED: {processesMetadata: [{processDefinitionKey: $definition:p}]}
 
 - rule: A checksum is the first 16 bytes of the BLAKE3 hash of its resource.
-  differs: Zeebe uses MD5. Skep lacks that checksum.
+  differs: Zeebe uses MD5, with which a changed file can be made to pass as unchanged.
   model: {note.txt: abc}
   steps:
     - records: {RESOURCE CREATED: {checksum: ZDezrDhGUTP/tjt1JzqNtQ==}}
@@ -155,7 +155,7 @@
     - incidents: [a CALLED_ELEMENT_ERROR, a FORM_NOT_FOUND, a CALLED_DECISION_ERROR]
 
 - rule: The event of a deployment lists its resources without their content.
-  differs: Zeebe's list is empty. Only the records differ.
+  differs: Zeebe's list is empty. Skep's shows which files were sent.
   model: start
   steps:
     - records: {DEPLOYMENT CREATED: {resources: [{resourceName: model.bpmn, resource: ''}]}}

@@ -159,7 +159,7 @@
         ESCALATION ESCALATED: {processInstanceKey: $element:night, catchElementId: red, throwElementId: alarm}
 
 - rule: An escalation event completes after the start event of a non-interrupting event sub-process is activated.
-  differs: In Zeebe it completes before. Neither order is better.
+  differs: In Zeebe it completes before. A change would reorder running instances.
   model: *alarm
   steps:
     - create: p

@@ -57,13 +57,11 @@
         USER_TASK ASSIGNED: {assignee: $element:taxi}
         MESSAGE_SUBSCRIPTION CREATED: {correlationKey: $element:taxi}
 
-- rule: A timer start event cannot read the key of the process instance.
-  differs: Zeebe accepts the model, and the key is null. Skep refuses variables there, and lacks this exception.
+- rule: In a timer start event, the key of the process instance is null.
   steps:
     - deploy: |
         start: start cycle='=if camunda.processInstance.key != null then "R/P1D" else "R/PT2H"'
-      status: 400
-      answer: ~must not use variables
+    - records: {TIMER CREATED: {dueDate: $time:2031-01-06T02:00:00Z}}
 
 - rule: Cluster variables are visible only in their namespace, which a variable named camunda hides.
   model: |
@@ -117,12 +115,14 @@
     - {put: cluster-variables/global/pin, value: b, metadata: {city: Oslo}}
     - records: {CLUSTER_VARIABLE UPDATED: {value: '"b"', kind: SECRET_REFERENCE, metadata: {exactly: {city: Oslo}}}}
 
-- rule: An update without metadata keeps that of the cluster variable.
-  differs: Zeebe removes it. In Skep a new value does not erase metadata, but no update can empty it.
+- rule: An update keeps the metadata of a cluster variable, unless it has other or empty ones.
+  differs: Zeebe removes them. In Skep a new value does not erase metadata.
   steps:
     - {post: cluster-variables/global, name: pin, value: a, metadata: {owner: ida}}
     - {put: cluster-variables/global/pin, value: c}
     - records: {CLUSTER_VARIABLE UPDATED: {metadata: {owner: ida}}}
+    - {put: cluster-variables/global/pin, value: c, metadata: {}}
+    - records: {CLUSTER_VARIABLE UPDATED: {metadata: {}}}
 
 - rule: The business id of the instance is available wherever an expression is.
   model: |
@@ -150,3 +150,48 @@
     - records:
         CLUSTER_VARIABLE *: [{secretReferences: []}, {secretReferences: [{secretReference: gate, path: /doors/0}]},
           {secretReferences: [{secretReference: safe, path: ''}]}]
+
+- rule: A list of keys and values in a variable or an earlier output becomes a context.
+  model: |
+    start -> price
+    start: start 'out:pairs==[{key: "day", value: {net: 4}}]' out:a==context(pairs)
+    price: scriptTask script.expression==context(rates) script.resultVariable=b
+  steps:
+    - {create: p, variables: {rates: [{key: night, value: 6}]}, awaitCompletion: true,
+        answer: {variables: {a: {day: {net: 4}}, b: {night: 6}}}}
+
+- rule: The key of the instance can name messages, signals, escalations and errors, and a missing business id is null.
+  model: |
+    start -> ride
+    ride: subProcess in:id==camunda.processInstance.businessId
+      start2 -> warn -> crash
+      warn: throw escalation==string(camunda.processInstance.key)
+      crash: end error==string(camunda.processInstance.key)
+    towed: boundary on=ride error
+    hail: boundary on=ride message==string(camunda.processInstance.key) key==1
+    horn: boundary on=ride signal==string(camunda.processInstance.key)
+  steps:
+    - create: p
+    - variables: {ride: {id: null}}
+    - order: [towed COMPLETED, p COMPLETED]
+    - records:
+        PROCESS_MESSAGE_SUBSCRIPTION CREATING: {messageName: $element:p}
+        SIGNAL_SUBSCRIPTION CREATED: {signalName: $element:p}
+        ESCALATION NOT_ESCALATED: {escalationCode: $element:p}
+
+- rule: An evaluation records its scope, and does not find it in another tenant.
+  settings:
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+    CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED: true
+  steps:
+    - {post: tenants, tenantId: north, name: North}
+    - put: tenants/north/users/admin
+    - {deploy: start -> ride, tenantId: <default>}
+    - {create: p, tenantId: <default>}
+    - {post: expression/evaluation, expression: =2, scopeKey: $element:ride, tenantId: north, status: 404}
+    - {post: expression/evaluation, expression: =2, scopeKey: $element:ride}
+    - records: {EXPRESSION EVALUATED: {scopeKey: $element:ride}}

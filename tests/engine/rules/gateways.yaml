@@ -270,14 +270,13 @@
     - create: p
     - jobs: [sign, file]
 
-- rule: The correlation of the second buffered message for an event-based gateway is rejected as not found.
-  differs: Zeebe rejects it as INVALID_STATE. Only the records differ.
+- rule: The correlation of the second buffered message for an event-based gateway is rejected.
   model: *offer
   steps:
     - {publish: accepted, timeToLive: 3600000}
     - {publish: declined, timeToLive: 3600000}
     - create: p
-    - records: {'!PROCESS_MESSAGE_SUBSCRIPTION CORRELATE': {rejectionType: NOT_FOUND}}
+    - records: {'!PROCESS_MESSAGE_SUBSCRIPTION CORRELATE': {rejectionType: INVALID_STATE}}
     - count: {MESSAGE_SUBSCRIPTION REJECTED: 1}
 
 - rule: Of two timers that are due together, only one decides an event-based gateway.
@@ -365,3 +364,29 @@
     - clock: 1d
     - jobs: [buy, buy, remind]
     - count: {TIMER CANCELED: 2, CONDITIONAL_SUBSCRIPTION DELETED: 1}
+
+- rule: Of two true conditions, one decides an event-based gateway and the other is closed.
+  model: |
+    start -> wait -> warm -> swim
+    wait -> dry -> swim
+    wait: eventBasedGateway
+    warm: catch condition==heat>20
+    dry: catch condition==rain=0
+  steps:
+    - {create: p, variables: {heat: 25, rain: 0}}
+    - jobs: [swim]
+    - count: {CONDITIONAL_SUBSCRIPTION TRIGGERED: 1, CONDITIONAL_SUBSCRIPTION DELETED: 1}
+
+- rule: A condition that is true at once closes the message and the timer of its event-based gateway.
+  model: |
+    start -> wait -> warm -> swim
+    wait -> call
+    wait -> dusk
+    wait: eventBasedGateway
+    warm: catch condition==heat>20
+    call: catch message=call key='="k"'
+    dusk: catch duration=PT8H
+  steps:
+    - {create: p, variables: {heat: 25}}
+    - active: [p, swim]
+    - count: {TIMER CANCELED: 1, PROCESS_MESSAGE_SUBSCRIPTION DELETED: 1}

@@ -249,7 +249,7 @@
     - {get: process-instances/$element:p, user: sam}
 
 - rule: Changing a default role is forbidden.
-  differs: Zeebe's engine rejects it as INVALID_STATE, which is 409. Only the status differs.
+  differs: Zeebe's engine rejects it as INVALID_STATE, which is 409. Clients of released versions keep their status.
   settings: *secured6
   steps:
     - {put: roles/admin, name: Boss, status: 403}
@@ -295,3 +295,262 @@
     - {migrate: p, to: q, map: {fire: bake}, user: una, status: 403}
     - {<<: *update8, resourceId: q}
     - {migrate: p, to: q, map: {fire: bake}, user: una}
+
+- rule: The permission to create instances suffices to await a result.
+  settings: &loomSecured
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+  model: start -> end
+  steps:
+    - {post: users, username: carder, password: carder-password}
+    - {create: p, awaitCompletion: true, user: carder, status: 403}
+    - <<: &loomGrant {post: authorizations, ownerType: USER, resourceType: PROCESS_DEFINITION, resourceId: p}
+      ownerId: carder
+      permissionTypes: [CREATE_PROCESS_INSTANCE]
+    - {create: p, awaitCompletion: true, user: carder}
+    - count: {p COMPLETED: 1}
+
+- rule: Without the permission, creating an instance of a draining version is forbidden.
+  settings: *loomSecured
+  model: start -> spin
+  steps:
+    - {post: users, username: fuller, password: fuller-password}
+    - create: p
+    - post: resources/$definition:p/deletion
+    - {create: p, processDefinitionVersion: 1, user: fuller, status: 403}
+    - {create: p, processDefinitionVersion: 1, awaitCompletion: true, user: fuller, status: 403}
+
+- rule: Assigning a business id needs the permission to update instances.
+  settings: *loomSecured
+  model: start -> spin
+  steps:
+    - {post: users, username: dyer, password: dyer-password}
+    - create: p
+    - {post: process-instances/$element:p/business-id-assignment, businessId: bale, user: dyer, status: 403}
+    - {<<: *loomGrant, ownerId: dyer, permissionTypes: [UPDATE_PROCESS_INSTANCE]}
+    - {post: process-instances/$element:p/business-id-assignment, businessId: bale, user: dyer}
+    - count: {PROCESS_INSTANCE_BUSINESS_ID ASSIGNED: 1}
+
+- rule: The permission to cancel and that to modify each suffice to end an instance.
+  settings: *loomSecured
+  model: start -> spin
+  steps:
+    - {post: users, username: cutter, password: cutter-password}
+    - {post: users, username: mender, password: mender-password}
+    - {<<: *loomGrant, ownerId: cutter, permissionTypes: [CANCEL_PROCESS_INSTANCE]}
+    - {<<: *loomGrant, ownerId: mender, permissionTypes: [MODIFY_PROCESS_INSTANCE]}
+    - create: p
+    - {cancel: p, user: cutter}
+    - create: p
+    - {modify: p, terminateInstructions: [{elementInstanceKey: $element:spin}], user: mender}
+    - count: {p TERMINATED: 2}
+
+- rule: A new user may read its own entry, and no other.
+  settings: &harbour
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+  steps:
+    - {post: users, username: abe, password: abe-password}
+    - {get: users/admin, user: abe, status: 403}
+    - {put: users/abe, name: Abe, user: abe, status: 403}
+    - {get: users/abe, user: abe, answer: {username: abe}}
+
+- rule: A new user finds itself in a search for users.
+  settings: *harbour
+  steps:
+    - {post: users, username: ari, password: ari-password}
+    - {post: users/search, user: ari, answer: {items: [{username: ari}]}}
+
+- rule: A user needs no stored grant to read its own entry.
+  differs: Zeebe creates one for each new user. In Skep earlier users have the right too.
+  settings: *harbour
+  steps:
+    - {post: users, username: bea, password: bea-password}
+    - count: {AUTHORIZATION CREATED: 0}
+
+- rule: An update of a user clears an empty name or address, and keeps an omitted one.
+  differs: Zeebe clears omitted ones too. In Skep a new password does not erase them.
+  settings: *harbour
+  steps:
+    - {post: users, username: cal, password: cal-password, name: Cal, email: cal@example.org}
+    - {put: users/cal, name: Calvin, email: ""}
+    - {put: users/cal, email: c@example.org}
+    - {put: users/cal, password: other-password}
+    - records: {USER UPDATED: [{name: Calvin, email: ""}, &calvin {name: Calvin, email: c@example.org}, *calvin]}
+
+- rule: A username exists once, and an update without a password keeps the old one.
+  settings: *harbour
+  steps:
+    - {post: users, username: dot, password: dot-password}
+    - {post: users, username: dot, password: other-password, status: 409}
+    - {put: users/dot, name: Dot}
+    - {put: users/dot, name: Dorothy, password: ""}
+    - {get: authentication/me, user: dot, answer: {displayName: Dorothy}}
+
+- rule: The initial setup is forbidden when an administrator exists.
+  settings: *harbour
+  steps:
+    - {post: setup/user, username: eli, password: eli-password, status: 403}
+    - count: {USER CREATED: 0}
+
+- rule: Users, roles, mapping rules and deployments each need their own permission to create.
+  settings: *harbour
+  steps:
+    - {post: users, username: fay, password: fay-password}
+    - {post: users, username: finn, password: finn-password, user: fay, status: 403}
+    - {post: authorizations, ownerType: USER, ownerId: fay, resourceType: USER, resourceId: "*",
+        permissionTypes: [CREATE]}
+    - {post: users, username: finn, password: finn-password, user: fay}
+    - {post: roles, roleId: pilot, name: Pilot, user: fay, status: 403}
+    - {post: authorizations, ownerType: USER, ownerId: fay, resourceType: ROLE, resourceId: "*",
+        permissionTypes: [CREATE]}
+    - {post: roles, roleId: pilot, name: Pilot, user: fay}
+    - {post: mapping-rules, mappingRuleId: bow, name: Bow, claimName: at, claimValue: bow, user: fay, status: 403}
+    - {post: authorizations, ownerType: USER, ownerId: fay, resourceType: MAPPING_RULE, resourceId: "*",
+        permissionTypes: [CREATE]}
+    - {post: mapping-rules, mappingRuleId: bow, name: Bow, claimName: at, claimValue: bow, user: fay}
+    - {deploy: start, user: fay, status: 403}
+    - {post: authorizations, ownerType: USER, ownerId: fay, resourceType: RESOURCE, resourceId: "*",
+        permissionTypes: [CREATE]}
+    - {deploy: start, user: fay}
+
+- rule: The permissions to update and delete one group apply to no other.
+  settings: *harbour
+  steps:
+    - {post: users, username: gil, password: gil-password}
+    - {post: groups, groupId: deck, name: Crew}
+    - {post: groups, groupId: galley, name: Crew}
+    - {post: authorizations, ownerType: USER, ownerId: gil, resourceType: GROUP, resourceId: deck,
+        permissionTypes: [UPDATE, DELETE]}
+    - {put: groups/galley, name: Watch, user: gil, status: 403}
+    - {put: groups/deck, name: Watch, user: gil}
+    - {put: groups/galley/users/admin, user: gil, status: 403}
+    - {put: groups/deck/users/admin, user: gil}
+    - {delete: groups/galley, user: gil, status: 403}
+    - {delete: groups/deck, user: gil}
+
+- rule: The permissions to update and delete one role apply to no other.
+  settings: *harbour
+  steps:
+    - {post: users, username: hal, password: hal-password}
+    - {post: roles, roleId: deck, name: Crew}
+    - {post: roles, roleId: galley, name: Crew}
+    - {post: authorizations, ownerType: USER, ownerId: hal, resourceType: ROLE, resourceId: deck,
+        permissionTypes: [UPDATE, DELETE]}
+    - {put: roles/galley, name: Watch, user: hal, status: 403}
+    - {put: roles/deck, name: Watch, user: hal}
+    - {delete: roles/galley, user: hal, status: 403}
+    - {delete: roles/deck, user: hal}
+
+- rule: An update of a mapping rule needs its own permission.
+  settings: *harbour
+  steps:
+    - {post: users, username: ike, password: ike-password}
+    - {post: mapping-rules, mappingRuleId: aft, name: Aft, claimName: at, claimValue: aft}
+    - {put: mapping-rules/aft, name: Aft, claimName: at, claimValue: stern, user: ike, status: 403}
+    - {post: authorizations, ownerType: USER, ownerId: ike, resourceType: MAPPING_RULE, resourceId: "*",
+        permissionTypes: [UPDATE]}
+    - {put: mapping-rules/aft, name: Aft, claimName: at, claimValue: stern, user: ike}
+    - records: {MAPPING_RULE UPDATED: {mappingRuleId: aft, claimValue: stern}}
+
+- rule: The permissions to create, update and delete grants are separate, and begin and end at once.
+  settings: *harbour
+  steps:
+    - {post: users, username: joy, password: joy-password}
+    - post: authorizations
+      body: &harbourGrant
+        {ownerType: CLIENT, ownerId: tug, resourceType: RESOURCE, resourceId: chart, permissionTypes: [READ]}
+      user: joy
+      status: 403
+    - {post: authorizations, ownerType: USER, ownerId: joy, resourceType: AUTHORIZATION, resourceId: "*",
+        permissionTypes: [CREATE], as: own}
+    - {post: authorizations, body: *harbourGrant, user: joy, as: tug}
+    - {put: authorizations/$answer:tug.authorizationKey, body: *harbourGrant, user: joy, status: 403}
+    - {delete: authorizations/$answer:tug.authorizationKey, user: joy, status: 403}
+    - {post: authorizations, ownerType: USER, ownerId: joy, resourceType: AUTHORIZATION, resourceId: "*",
+        permissionTypes: [UPDATE, DELETE]}
+    - {put: authorizations/$answer:tug.authorizationKey, body: {<<: *harbourGrant, resourceId: log}, user: joy}
+    - {delete: authorizations/$answer:own.authorizationKey, user: joy}
+    - {delete: authorizations/$answer:own.authorizationKey, status: 404}
+    - {post: authorizations, body: *harbourGrant, user: joy, status: 403}
+
+- rule: A grant needs an existing user, group or role as its owner, and has an id or a property but not both.
+  settings: *harbour
+  steps:
+    - {post: authorizations, ownerType: USER, ownerId: none, resourceType: RESOURCE, resourceId: "*",
+        permissionTypes: [READ], status: 404}
+    - {post: authorizations, ownerType: GROUP, ownerId: none, resourceType: RESOURCE, resourceId: "*",
+        permissionTypes: [READ], status: 404}
+    - {post: authorizations, ownerType: ROLE, ownerId: none, resourceType: RESOURCE, resourceId: "*",
+        permissionTypes: [READ], status: 404}
+    - {post: authorizations, ownerType: USER, ownerId: admin, resourceType: USER_TASK, resourceId: "*",
+        permissionTypes: [READ], resourcePropertyName: assignee, status: 400}
+
+- rule: A file is read with the permission for its id.
+  settings: *harbour
+  model: {a.rpa: '{"id": "moor"}', b.rpa: '{"id": "tow"}'}
+  steps:
+    - {post: users, username: kit, password: kit-password}
+    - {post: authorizations, ownerType: USER, ownerId: kit, resourceType: RESOURCE, resourceId: moor,
+        permissionTypes: [READ]}
+    - {get: resources/$resource:moor, user: kit}
+    - {get: resources/$resource:moor/content, user: kit}
+    - {get: resources/$resource:tow, user: kit, status: 403}
+    - {get: resources/$resource:tow/content, user: kit, status: 403}
+
+- rule: A tenant exists once, and only an existing one is renamed.
+  settings: *harbour
+  steps:
+    - {post: tenants, tenantId: pier, name: Pier}
+    - {post: tenants, tenantId: pier, name: Other, status: 409}
+    - {put: tenants/pier, name: Jetty}
+    - {put: tenants/none, name: Jetty, status: 404}
+    - records: {TENANT UPDATED: {tenantId: pier, name: Jetty, tenantKey: $tenant:Pier}}
+
+- rule: Each kind of member leaves a tenant once, with a record of its kind.
+  settings: *harbour
+  steps:
+    - {post: users, username: lou, password: lou-password}
+    - {post: tenants, tenantId: quay, name: Quay}
+    - {post: groups, groupId: lou, name: Quay}
+    - {post: roles, roleId: lou, name: Quay}
+    - {post: mapping-rules, mappingRuleId: lou, name: Lou, claimName: sub, claimValue: lou}
+    - {delete: tenants/none/users/lou, status: 404}
+    - put: tenants/quay/users/lou
+    - put: tenants/quay/groups/lou
+    - put: tenants/quay/roles/lou
+    - put: tenants/quay/mapping-rules/lou
+    - delete: tenants/quay/users/lou
+    - {delete: tenants/quay/users/lou, status: 404}
+    - delete: tenants/quay/groups/lou
+    - {delete: tenants/quay/groups/lou, status: 404}
+    - delete: tenants/quay/roles/lou
+    - {delete: tenants/quay/roles/lou, status: 404}
+    - delete: tenants/quay/mapping-rules/lou
+    - {delete: tenants/quay/mapping-rules/lou, status: 404}
+    - records:
+        TENANT ENTITY_REMOVED:
+          - {tenantId: quay, entityId: lou, entityType: USER}
+          - {tenantId: quay, entityId: lou, entityType: GROUP}
+          - {tenantId: quay, entityId: lou, entityType: ROLE}
+          - {tenantId: quay, entityId: lou, entityType: MAPPING_RULE}
+
+- rule: Grants can be created without authentication.
+  steps:
+    - {post: users, username: mia, password: mia-password}
+    - {post: authorizations, ownerType: USER, ownerId: mia, resourceType: RESOURCE, resourceId: "*",
+        permissionTypes: [CREATE]}
+    - records: {AUTHORIZATION CREATED: {ownerId: mia, resourceType: RESOURCE, resourceMatcher: ANY}}
+
+- rule: A signal needs a permission on some process, even without receivers.
+  differs: Zeebe accepts it (source only). In Skep a caller without rights cannot write to every partition.
+  settings: *harbour
+  steps:
+    - {post: users, username: nia, password: nia-password}
+    - {signal: horn, user: nia, status: 403}

@@ -147,7 +147,7 @@
     - count: {JOB TIMED_OUT: 1}
 
 - rule: An update records each changed attribute, the timeout with its duration, and then the whole job.
-  differs: Zeebe's TIMEOUT_UPDATED follows RETRIES_UPDATED and has the timeout -1. Only the records differ.
+  differs: Zeebe's TIMEOUT_UPDATED comes last and has the timeout -1. Some clients cannot read a job in that state.
   model: *press
   steps:
     - create: p

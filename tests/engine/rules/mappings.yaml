@@ -256,3 +256,82 @@
     start -> unlock
     unlock: user in:code==camunda.secrets.gate
   steps: [{create: p}, {variables: {unlock: {code: null}}}]
+
+- rule: A repeated target takes its last source at its first position, so the mappings in between see the last value.
+  model: |
+    start -> brew
+    brew: job in:cups==3 in:spoons==cups in:cups==6 out:pots==4 out:lids==pots out:pots==7
+  steps:
+    - create: p
+    - complete: brew
+    - variables: {brew: {cups: 6, spoons: 6}, p: {pots: 7, lids: 7}}
+
+- rule: Two inputs that read each other do not swap their values.
+  model: |
+    start -> brew
+    brew: job in:left==right in:right==left
+  steps:
+    - {create: p, variables: {left: milk, right: sugar}}
+    - variables: {brew: {left: sugar, right: sugar}}
+
+- rule: A later input replaces an earlier one only at the level where their targets collide.
+  model: |
+    start -> brew
+    brew: job in:tea.leaf==5 in:tea.cups==3 in:tea.leaf.grams==8 in:pot.size==2 in:pot==true
+  steps:
+    - create: p
+    - variables: {brew: {tea: {leaf: {grams: 8}, cups: 3}, pot: true}}
+
+- rule: Nested inputs can narrow the item of an iteration, and later inputs see only the narrowed item.
+  model: |
+    start -> brew
+    brew: job each==teas item=tea in:tea.cups==tea.cups in:tea.heat==tea.heat in:label==tea
+  steps:
+    - {create: p, variables: {teas: [{cups: 3, heat: 80, price: 9}]}}
+    - variables: {brew: {loopCounter: 1, tea: {cups: 3, heat: 80}, label: {cups: 3, heat: 80}}}
+
+- rule: Outputs to several branches keep the other entries at every level, and replace lists whole.
+  model: |
+    start -> brew
+    brew: subProcess out:tray.pot.tea.grams==8 out:tray.cups.full==[4] out:tray.hot==true out:bill.sum.net==5
+      start2
+  steps:
+    - {create: p, variables: {tray: {id: 1, pot: {lid: 2, tea: {grams: 0, age: 3}}, cups: {full: [5, 6]}}}}
+    - variables:
+        p: {tray: {id: 1, hot: true, pot: {lid: 2, tea: {grams: 8, age: 3}}, cups: {full: [4]}}, bill: {sum: {net: 5}}}
+
+- rule: A nested output of an iteration extends its input, and does not reach the instance.
+  model: |
+    start -> brew
+    brew: job each==[1] in:tea.cups==3 out:tea.hot==true
+  steps:
+    - create: p
+    - complete: brew
+    - variables: {p: {}, brew: {loopCounter: 1, tea: {cups: 3, hot: true}}}
+
+- rule: A message's variables are also local to a boundary event or one after a gateway, not to other catch events.
+  model: |
+    start -> rung -> choose -> knocked -> brew
+    rung: catch message=rung key='="k"'
+    choose: eventBasedGateway
+    knocked: catch message=knocked key='="k"'
+    choose -> late
+    late: catch duration=PT5M
+    called: boundary on=brew message=called key='="k"' nonInterrupting
+  steps:
+    - create: p
+    - {publish: rung, variables: {bell: 1}}
+    - {publish: knocked, variables: {door: 2}}
+    - {publish: called, variables: {phone: 3}}
+    - variables: {p: {bell: 1, door: 2, phone: 3}, rung: {}, knocked: {door: 2}, called: {phone: 3}}
+
+- rule: An output of an ad-hoc sub-process can read its output collection.
+  model: |
+    start -> taste
+    taste: adHocSubProcess out:report==marks
+      <zeebe:adHoc activeElementsCollection="=plan" outputCollection="marks" outputElement="=mark"/>
+      sip
+  steps:
+    - {create: p, variables: {plan: [sip]}}
+    - {complete: sip, variables: {mark: 7}}
+    - records: {VARIABLE CREATED report: {value: '[7]'}}

@@ -144,13 +144,12 @@
     - {correlate: mail, correlationKey: '', businessId: t1}
     - records: {p ACTIVATING: [{businessId: t1}, {businessId: t1}]}
 
-- rule: An instance that a message starts has the business id, but no record of its creation.
-  differs: Zeebe writes PROCESS_INSTANCE_CREATION CREATED. Skep lacks this record.
+- rule: An instance that a message starts has the business id, also in the record of its creation.
   model: *desk
   steps:
     - {publish: mail, businessId: t1}
     - records: {p ACTIVATED: {businessId: t1, processInstanceKey: $element:p}}
-    - count: {PROCESS_INSTANCE_CREATION CREATED: 0}
+    - records: {PROCESS_INSTANCE_CREATION CREATED: [{businessId: t1, processInstanceKey: $element:p}]}
 
 - rule: With unique business ids, a start message whose id is taken is skipped, and does not delay later ones.
   settings: &unique
@@ -178,12 +177,11 @@
     - records: {PROCESS_MESSAGE_SUBSCRIPTION CORRELATED: [{businessId: t1}]}
     - count: {onNote COMPLETED: 1}
 
-- rule: The record of a start correlation has no business id.
-  differs: Zeebe records that of the message. Skep has it in the records of the instance.
+- rule: The record of a start correlation has the business id.
   model: *desk
   steps:
     - {publish: mail, businessId: t1}
-    - records: {MESSAGE_START_EVENT_SUBSCRIPTION CORRELATED: {businessId: ''}}
+    - records: {MESSAGE_START_EVENT_SUBSCRIPTION CORRELATED: {businessId: t1}}
 
 - rule: A buffered start message proceeds when its business id is freed, whatever the holder's key and version.
   settings: *unique
@@ -231,14 +229,13 @@
     - clock: 5m
     - jobs: [answer]
 
-- rule: Unless business ids are unique, a start message creates its instance on the partition of its correlation key.
-  differs: Zeebe uses the partition of the business id even then. Skep does so only to check uniqueness.
+- rule: A start message creates its instance on the partition of its business id, even if ids are not unique.
   settings: *partitions
   model: *desk
   steps:
     - {publish: mail, correlationKey: a, businessId: b}
     - {publish: mail, correlationKey: c, businessId: b}
-    - records: {p ACTIVATED: [{partitionId: 2}, {partitionId: 1}]}
+    - records: {p ACTIVATED: [{partitionId: 3}, {partitionId: 3}]}
 
 - rule: A start message that waited for its correlation key starts on the partition of its business id, or else on
     its own.
@@ -295,3 +292,26 @@
     - clock: 2h
     - until: MESSAGE EXPIRED
     - records: {MESSAGE EXPIRED: [{name: mail, partitionId: 2}]}
+
+- rule: A correlation request whose business id is taken on another partition expires, and starts nothing later.
+  settings:
+    ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT: 3
+    CAMUNDA_PROCESSINSTANCECREATION_BUSINESSIDUNIQUENESSENABLED: true
+  model: &auction |
+    lot: start message=lot
+    lot -> sell
+  steps:
+    - {correlate: lot, correlationKey: a, businessId: b}
+    - {correlate: lot, correlationKey: c, businessId: b, status: 404}
+    - records: {MESSAGE_CORRELATION NOT_CORRELATED: [{partitionId: 1, key: $message:lot}]}
+    - records: {MESSAGE EXPIRED: {key: $message:lot}}
+    - complete: sell
+    - clock: 5m
+    - count: {p ACTIVATED: 1}
+
+- rule: A correlation request finds no receiver in the start event of a draining version.
+  model: *auction
+  steps:
+    - correlate: lot
+    - post: resources/$definition:p/deletion
+    - {correlate: lot, correlationKey: '', status: 404}

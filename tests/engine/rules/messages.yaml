@@ -253,7 +253,7 @@
     - jobs: [unload, unload]
 
 - rule: The command that correlates a message to an instance has a key.
-  differs: Zeebe's has the key -1. Only the records differ.
+  differs: Zeebe's has the key -1. With the key, a late command cannot reach a newer subscription.
   model: *harbour
   steps:
     - {create: p, variables: {ship: k}}
@@ -261,7 +261,7 @@
     - records: {'>PROCESS_MESSAGE_SUBSCRIPTION CORRELATE': {key: {not: -1}}}
 
 - rule: The message of a correlation request expires after the instance has taken it and the request has ended.
-  differs: In Zeebe the message expires first, and the request ends last. Only the order of records differs.
+  differs: In Zeebe the message expires first. Skep keeps it for the next instance, in case the first refuses it.
   model: *harbour
   steps:
     - {create: p, variables: {ship: k}}
@@ -288,12 +288,11 @@
     - correlate: docked
     - jobs: [unload]
 
-- rule: A subscription at the message's partition names neither its element nor the root instance.
-  differs: Zeebe records both, and the element's type. Skep does not store them there.
+- rule: A subscription at the message's partition names its element and the root instance.
   model: *harbour
   steps:
     - {create: p, variables: {ship: k}}
-    - records: {MESSAGE_SUBSCRIPTION CREATED: {elementId: '', rootProcessInstanceKey: -1}}
+    - records: {MESSAGE_SUBSCRIPTION CREATED: {elementId: {not: ''}, rootProcessInstanceKey: $element:p}}
 
 - rule: A business id selects the instance also if the message is on another partition.
   settings: &partitions
@@ -360,3 +359,32 @@
     - {create: p, variables: {ship: 12.7}}
     - {correlate: docked, correlationKey: '12', status: 404}
     - {correlate: docked, correlationKey: '12.7'}
+
+- rule: A resumed instance gets the unexpired messages of its suspension in order, and no earlier one again.
+  model: |
+    start -> auction
+    bid: boundary on=auction message=bid key='="k"' nonInterrupting
+  steps:
+    - create: p
+    - {publish: bid, timeToLive: 3600000, variables: {sum: 1}}
+    - post: process-instances/$element:p/suspension
+    - {publish: bid, timeToLive: 3600000, variables: {sum: 2}}
+    - {publish: bid, timeToLive: 1000, variables: {sum: 3}}
+    - {publish: bid, timeToLive: 3600000, variables: {sum: 4}}
+    - clock: 2s
+    - post: process-instances/$element:p/resumption
+    - records:
+        PROCESS_MESSAGE_SUBSCRIPTION CORRELATED: [{variables: {sum: 1}}, {variables: {sum: 2}}, {variables: {sum: 4}}]
+    - count: {bid COMPLETED: 3}
+
+- rule: A resumed instance does not get a buffered message that another instance of its process has taken.
+  model: |
+    start -> bid
+    bid: catch message=bid key='="k"'
+  steps:
+    - create: p
+    - create: p
+    - post: process-instances/$element:p#1/suspension
+    - {publish: bid, timeToLive: 3600000}
+    - post: process-instances/$element:p#1/resumption
+    - records: {p COMPLETED: [{processInstanceKey: $element:p#2}]}

@@ -547,7 +547,7 @@
     - active: [p, rest, rest, rest]
 
 - rule: The iterations that a modification terminates end one after the other.
-  differs: In Zeebe all begin to terminate before the first one ends. Only the order of records differs.
+  differs: In Zeebe all begin to terminate first. Skep ends them in steps, so that there may be any number.
   model: *rows
   steps:
     - create: p
@@ -601,3 +601,8 @@
           {rootProcessInstanceKey: $element:p, processDefinitionPath: [$definition:p, $definition:q, $definition:r]}
     - complete: deliver
     - active: []
+
+- rule: The rejected modification of an unknown instance has the requested key, and names no root.
+  steps:
+    - {post: process-instances/2251799813999999/modification, activateInstructions: [{elementId: spin}], status: 404}
+    - records: {"!PROCESS_INSTANCE_MODIFICATION MODIFY": {key: 2251799813999999, rootProcessInstanceKey: -1}}

@@ -77,7 +77,7 @@
     - variables: {p: {pupils: null, asked: [ada, bo, cy]}}
 
 - rule: The evaluated input collection has no record.
-  differs: Zeebe writes MULTI_INSTANCE INPUT_COLLECTION_EVALUATED (source only). Skep lacks this record.
+  differs: Zeebe writes MULTI_INSTANCE INPUT_COLLECTION_EVALUATED (source only), another copy of the list.
   model: *oral
   steps:
     - {create: p, variables: {pupils: [ada]}}
@@ -278,3 +278,14 @@
     - complete: weigh
     - {complete: read, variables: {weight: 7}}
     - variables: {p: {weights: [7]}}
+
+- rule: Nested parallel sub-processes in which nothing waits run every iteration.
+  model: |
+    start -> row
+    row: subProcess 'each==for r in 1..9 return for s in 1..7 return s' item=seats
+      start2 -> seat
+      seat: subProcess each==seats
+        start3 -> xor1 -> end
+  steps:
+    - create: p
+    - count: {end COMPLETED: 63, p COMPLETED: 1}

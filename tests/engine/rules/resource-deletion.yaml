@@ -77,7 +77,7 @@
     - count: {PROCESS DRAINING: 1, PROCESS DELETING: 0}
 
 - rule: A creation does not find a draining version by its number.
-  differs: Zeebe answers 409. Only the status differs.
+  differs: Zeebe answers 409. Clients of released versions keep their status.
   model: *print
   steps:
     - create: p
@@ -236,21 +236,20 @@
     - order: [RESOURCE_DELETION DELETING, PROCESS DRAINING, PROCESS DELETED, RESOURCE_DELETION DELETED]
     - count: {PROCESS FULLY_DELETED: 1}
 
-- rule: The history of a deleted process stays, and is then deleted only by instance.
-  differs: Zeebe also accepts deleteHistory for a deleted definition. Skep lacks this.
+- rule: The history of a deleted process stays, and can be deleted later.
+  differs: Zeebe also removes the definition from searches. In Skep, audit entries still refer to it.
   model: start
   steps:
     - create: p
     - *delete6
     - get: process-instances/$element:p
-    - {post: resources/$definition:p/deletion, deleteHistory: true, status: 404}
-    - {post: process-instances/deletion, filter: {processDefinitionKey: $definition:p}}
+    - {post: resources/$definition:p/deletion, deleteHistory: true,
+        answer: {batchOperation: {batchOperationType: DELETE_PROCESS_INSTANCE}}}
     - &done {until: BATCH_OPERATION_LIFECYCLE_MANAGEMENT COMPLETED}
     - {get: process-instances/$element:p, status: 404}
     - {get: process-definitions/$definition:p, answer: {state: DELETED}}
 
-- rule: A deletion with history records each instance, but not the definition.
-  differs: Zeebe also writes HISTORY_DELETION DELETED for the definition. Skep lacks this record.
+- rule: A deletion with history records each instance, and then the definition.
   model: start
   steps:
     - create: p
@@ -259,15 +258,61 @@
     - records:
         HISTORY_DELETION DELETED:
           - {resourceKey: $element:p, resourceType: PROCESS_INSTANCE}
+          - {resourceKey: $definition:p, resourceType: PROCESS_DEFINITION}
 
-- rule: The evaluations of a deleted decision file stay, and are then deleted only as decision instances.
-  differs: Zeebe also accepts deleteHistory for a deleted definition. Skep lacks this.
+- rule: The evaluations of a deleted decision file stay, and can be deleted later.
   model: {recipe.dmn: "flour: 500"}
   steps:
     - {post: decision-definitions/evaluation, decisionDefinitionId: flour}
     - post: resources/$drg:recipe/deletion
     - {post: decision-instances/search, answer: {page: {totalItems: 1}}}
-    - {post: resources/$drg:recipe/deletion, deleteHistory: true, status: 404}
-    - {post: decision-instances/deletion, filter: {decisionDefinitionId: flour}}
+    - {post: resources/$drg:recipe/deletion, deleteHistory: true, as: again}
     - *done
+    - {get: batch-operations/$answer:again.batchOperation.batchOperationKey, answer: {state: COMPLETED}}
     - {post: decision-instances/search, answer: {items: []}}
+
+- rule: A version that got its start events from a draining one hands them on when it is deleted.
+  model: &kilnModel |
+    start -> fire
+    daily: start cycle=R/P1D
+    order: start message=order
+    order -> fire
+  steps:
+    - &kilnSecond {deploy: {second.bpmn: *kilnModel}}
+    - deploy: {third.bpmn: *kilnModel}
+    - create: p
+    - post: resources/$definition:p#3/deletion
+    - post: resources/$definition:p#2/deletion
+    - publish: order
+    - clock: 24h
+    - records: {daily COMPLETED: [{version: 1}], order COMPLETED: [{version: 1}]}
+
+- rule: A message that waited for an instance of a draining version starts the version before it.
+  model: *kilnModel
+  steps:
+    - *kilnSecond
+    - &kilnOrder {publish: order, timeToLive: 60000}
+    - *kilnOrder
+    - post: resources/$definition:p#2/deletion
+    - complete: fire
+    - records: {order COMPLETED: [{version: 2}, {version: 1}]}
+
+- rule: A call of the latest version passes over a draining one.
+  model: *kilnModel
+  steps:
+    - *kilnSecond
+    - create: p
+    - post: resources/$definition:p#2/deletion
+    - deploy: "shop: process\n  start -> make\n  make: callActivity calls=p"
+    - create: shop
+    - records: {fire ACTIVATED: [{version: 2}, {version: 1}]}
+
+- rule: An instance of a draining version continues after the incident of its start listener.
+  model: "p: process listener:start==kind\n  start -> fire"
+  steps:
+    - create: p
+    - post: resources/$definition:p/deletion
+    - {set: p, variables: {kind: heat}}
+    - resolve: p
+    - complete: heat
+    - jobs: [fire]

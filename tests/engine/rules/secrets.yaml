@@ -83,19 +83,17 @@
     - {activate: unlock, answer: {jobs: []}}
     - count: {INCIDENT *: 1}
 
-- rule: A job with a missing secret counts towards the maximum of an activation.
-  differs: Zeebe gives its place to the next job. Skep lacks this, as it reads secrets after the activation.
+- rule: A job with a missing secret gives its place in an activation to the next job.
   settings: *store
   model: *lost
   steps:
     - create: p
     - deploy: *door
     - create: p
-    - {activate: unlock, maxJobsToActivate: 1, answer: {jobs: []}}
     - {activate: unlock, maxJobsToActivate: 1, answer: {jobs: [{jobKey: $job:unlock#2}]}}
 
 - rule: A job with a missing secret is recorded as activated.
-  differs: Zeebe leaves it out of the batch. Skep lacks this, as it reads secrets after the activation.
+  differs: Zeebe leaves it out. Skep reads secrets after the activation, so no job is parked for them.
   settings: *store
   model: *lost
   steps:
@@ -178,8 +176,7 @@
     - activate: unlock
       answer: {jobs: [{variables: {code: camunda.secrets.door}}, {variables: {code: camunda.secrets.door}}]}
 
-- rule: A job that was withheld for its secret stays leased, so only a worker with leases gets it.
-  differs: Zeebe gives it no lease (inferred). Skep lacks this, as it reads secrets after the activation.
+- rule: A job that was withheld for its secret has no lease.
   settings: *store
   model: *door
   steps:
@@ -188,8 +185,7 @@
     - {activate: unlock, withLease: true, answer: {jobs: []}}
     - {set: unlock, local: true, variables: {code: camunda.secrets.door}}
     - resolve: unlock
-    - {activate: unlock, answer: {jobs: []}}
-    - {activate: unlock, withLease: true, answer: {jobs: [{variables: {code: oak}}]}}
+    - {activate: unlock, answer: {jobs: [{variables: {code: oak}}]}}
 
 - rule: A waiting worker gets the job behind one with a missing secret.
   settings: *store
@@ -209,3 +205,145 @@
   steps:
     - {create: p, variables: {upstairs: false}}
     - {activate: unlock, answer: {jobs: [{variables: {code: oak}}]}}
+
+- rule: Every job that lacks the same secret gets one incident, which names it.
+  model: |
+    start -> unlock
+    unlock: job each==[1,2,3] in:code==camunda.secrets.attic
+  steps:
+    - create: p
+    - {activate: unlock, answer: {jobs: []}}
+    - records:
+        INCIDENT CREATED: [&attic {errorType: SECRET_RESOLUTION_ERROR, errorMessage: ~attic}, *attic, *attic]
+
+- rule: A reference may have spaces and backticks, and one in a comment or below another name is none.
+  settings: &vaultStore
+    CAMUNDA_SECRETS_STORES_ENV_DEFAULT_PREFIX: SAFE_
+    SAFE_door: oak
+    SAFE_door2: elm
+    SAFE_gate: iron
+  model: |
+    start -> spaced -> noted -> other
+    spaced: job 'in:a==camunda . secrets . door' in:b==camunda.secrets.`gate` 'in:c=="\\" + camunda.secrets.door2'
+    noted: job 'in:a==camunda.secrets.door + camunda.secrets.door // camunda.secrets.attic'
+    other: job in:a==box.camunda.secrets.attic in:b==mycamunda.secrets.attic in:c==camunda.secrets
+  steps:
+    - {create: p, variables: {box: {camunda: {secrets: {attic: dust}}}}}
+    - {activate: spaced, answer: {jobs: [{variables: {a: oak, b: iron, c: '\elm'}}]}}
+    - complete: spaced
+    - {activate: noted, answer: {jobs: [{variables: {a: oakoak}}]}}
+    - complete: noted
+    - {activate: other, answer: {jobs: [{variables: {a: dust, b: null}}]}}
+    - records: {JOB CREATED other: {secretReferences: []}}
+
+- rule: The name of a secret may have a hyphen or begin with an underscore.
+  model: "start -> unlock\nunlock: job in:a==camunda.secrets.`back-door` in:b==camunda.secrets._9"
+  steps:
+    - create: p
+    - records: {JOB CREATED: {secretReferences: [{secretReference: back-door}, {secretReference: _9}]}}
+
+- rule: A name with letters beyond ASCII is a reference to a secret.
+  model: "start -> unlock\nunlock: job in:a==camunda.secrets.tür"
+  steps:
+    - create: p
+    - records: {JOB CREATED: {secretReferences: [{secretReference: tür}]}}
+
+- rule: A job does not need the secret of an input that a later one replaces.
+  settings: *vaultStore
+  model: |
+    start -> same -> higher
+    same: job in:a==camunda.secrets.attic in:a==camunda.secrets.door
+    higher: job in:a.pin==camunda.secrets.attic in:a==camunda.secrets.door
+  steps:
+    - create: p
+    - &vaultSame {activate: same, answer: {jobs: [{variables: {a: oak}}]}}
+    - complete: same
+    - &vaultHigher {activate: higher, answer: {jobs: [{variables: {a: oak}}]}}
+
+- rule: A job does not need the secret of a cluster variable whose input a later one replaces.
+  settings: *vaultStore
+  model: |
+    start -> same -> higher
+    same: job in:a==camunda.vars.env.old in:a==camunda.vars.env.new
+    higher: job in:a.pin==camunda.vars.env.old in:a==camunda.vars.env.new
+  steps:
+    - {post: cluster-variables/global, name: old, kind: SECRET_REFERENCE, value: camunda.secrets.attic}
+    - &vaultNew {post: cluster-variables/global, name: new, kind: SECRET_REFERENCE, value: camunda.secrets.door}
+    - create: p
+    - *vaultSame
+    - complete: same
+    - *vaultHigher
+
+- rule: In a context, a secret is inserted only at the entry that refers to it.
+  settings: *vaultStore
+  model: |
+    start -> direct -> shared
+    direct: job 'in:a=={echo: note, lock: {pin: camunda.secrets.door}}'
+    shared: job 'in:a=={echo: note, lock: {pin: camunda . vars . env . `new`}} // camunda.vars.env.old'
+  steps:
+    - *vaultNew
+    - {create: p, variables: {note: camunda.secrets.door}}
+    - activate: direct
+      answer: &vaultEntry {jobs: [{variables: {a: {echo: camunda.secrets.door, lock: {pin: oak}}}}]}
+    - complete: direct
+    - {activate: shared, answer: *vaultEntry}
+
+- rule: An input needs only the secrets below the field that it reads, also if another field begins with that name.
+  settings: *vaultStore
+  model: |
+    start -> unlock
+    unlock: job in:a==camunda.vars.env.inn.bar 'in:b==camunda.vars.env.inn.bar.pin + camunda.vars.env.inn.yard'
+  steps:
+    - post: cluster-variables/global
+      name: inn
+      kind: SECRET_REFERENCE
+      value: {bar: {pin: camunda.secrets.door}, barn: {pin: camunda.secrets.attic}, yard: camunda.secrets.gate}
+    - create: p
+    - {activate: unlock, answer: {jobs: [{variables: {a: {pin: oak}, b: oakiron}}]}}
+
+- rule: The secret in a tenant's cluster variable hides that in the global one.
+  settings: *vaultStore
+  model: |
+    start -> unlock
+    unlock: job in:a==camunda.vars.env.new in:b==camunda.vars.tenant.new in:c==camunda.vars.cluster.new
+  steps:
+    - *vaultNew
+    - {post: cluster-variables/tenants/%3Cdefault%3E, name: new, kind: SECRET_REFERENCE, value: camunda.secrets.gate}
+    - create: p
+    - {activate: unlock, answer: {jobs: [{variables: {a: iron, b: iron, c: oak}}]}}
+
+- rule: The target of an input is no reference to a secret.
+  model: "start -> unlock\nunlock: job in:camunda.secrets.attic==4"
+  steps:
+    - create: p
+    - records: {JOB CREATED: {secretReferences: []}}
+
+- rule: A secret that one input uses twice is listed once.
+  model: "start -> unlock\nunlock: job 'in:a==camunda.secrets.door + camunda.secrets.door'"
+  steps:
+    - create: p
+    - records: {JOB CREATED: {secretReferences: [{secretReference: door, path: /a}]}}
+
+- rule: A job does not need the secret of an input that a nested target replaces.
+  settings: *vaultStore
+  model: "start -> unlock\nunlock: job in:a==camunda.secrets.attic in:a.pin==camunda.secrets.door"
+  steps:
+    - create: p
+    - &vaultPin {activate: unlock, answer: {jobs: [{variables: {a: {exactly: {pin: oak}}}}]}}
+
+- rule: A job does not need the secret of a cluster variable whose input a nested target replaces.
+  settings: *vaultStore
+  model: "start -> unlock\nunlock: job in:a==camunda.vars.env.old in:a.pin==camunda.vars.env.new"
+  steps:
+    - {post: cluster-variables/global, name: old, kind: SECRET_REFERENCE, value: camunda.secrets.attic}
+    - *vaultNew
+    - create: p
+    - *vaultPin
+
+- rule: A client's text does not get the secret of an input that its nested target replaces.
+  settings: *vaultStore
+  model: "start -> unlock\nunlock: job in:a==camunda.vars.env.hut in:a.pin==note"
+  steps:
+    - {post: cluster-variables/global, name: hut, kind: SECRET_REFERENCE, value: {pin: camunda.secrets.door}}
+    - {create: p, variables: {note: camunda.secrets.door}}
+    - {activate: unlock, answer: {jobs: [{variables: {a: {pin: camunda.secrets.door}}}]}}

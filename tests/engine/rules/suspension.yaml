@@ -172,13 +172,12 @@
     - {activate: pour, answer: {jobs: [{elementId: pour}]}}
 
 - rule: The trigger of a timer that becomes due during a suspension is recorded as buffered.
-  differs: Zeebe also writes TIMER SUSPENDED, which Skep lacks.
   model: *late8
   steps:
     - create: p
     - *suspend8
     - clock: 1h
-    - count: {TIMER SUSPENDED: 0, BUFFERED_COMMAND BUFFERED: 1}
+    - count: {TIMER SUSPENDED: 1, BUFFERED_COMMAND BUFFERED: 1}
 
 - rule: An instance that waits for its end listener is suspended, and a batch resumes it once.
   model: "p: process listener:end=log\n  start -> end"
@@ -191,3 +190,92 @@
     - complete: log
     - order: [PROCESS_INSTANCE RESUMED, p COMPLETED]
     - count: {PROCESS_INSTANCE RESUMED: 1}
+
+- rule: A timer that becomes due during a suspension is recorded as suspended, and as resumed before it triggers.
+  model: &loomSoak "start -> soak -> end\nsoak: catch duration=PT1H"
+  steps:
+    - create: p
+    - &loomSuspend {post: process-instances/$element:p/suspension}
+    - clock: 1h
+    - &loomResume {post: process-instances/$element:p/resumption}
+    - order: [TIMER SUSPENDED, PROCESS_INSTANCE RESUMING, TIMER RESUMED, TIMER TRIGGERED, PROCESS_INSTANCE RESUMED]
+
+- rule: A timer that is not due during a suspension is neither suspended nor resumed, and keeps its due date.
+  model: *loomSoak
+  steps:
+    - create: p
+    - *loomSuspend
+    - clock: 30m
+    - *loomResume
+    - clock: 30m
+    - count: {TIMER SUSPENDED: 0, TIMER RESUMED: 0, p COMPLETED: 1}
+
+- rule: A timer whose trigger is buffered is cancelled with its instance.
+  model: *loomSoak
+  steps:
+    - create: p
+    - *loomSuspend
+    - clock: 1h
+    - cancel: p
+    - order: [BUFFERED_COMMAND BUFFERED, TIMER CANCELED, p TERMINATED]
+
+- rule: A cycle that misses several times during a suspension is buffered once, and triggers once at the resumption.
+  model: "start -> weave\noil: boundary on=weave cycle=R/PT1H nonInterrupting"
+  steps:
+    - create: p
+    - *loomSuspend
+    - clock: 90m
+    - clock: 3h
+    - count: {TIMER TRIGGERED: 0}
+    - *loomResume
+    - clock: 1s
+    - complete: weave
+    - records: {BUFFERED_COMMAND BUFFERED: [{intent: TRIGGER}]}
+    - count: {TIMER TRIGGERED: 1, p COMPLETED: 1}
+
+- rule: Of competing timers that become due during a suspension, only the earlier one takes effect.
+  model: |
+    start -> and -> weave
+    and -> choice -> dusk -> close
+    choice -> noon -> eat
+    choice: eventBasedGateway
+    dusk: catch duration=PT2H
+    noon: catch duration=PT1H
+    torn: boundary on=weave duration=PT2H
+    slack: boundary on=weave duration=PT1H
+    torn -> mend
+    slack -> tighten
+  steps:
+    - create: p
+    - *loomSuspend
+    - clock: 3h
+    - *loomResume
+    - active: [p, eat, tighten]
+
+- rule: The error of a called instance takes effect in its suspended caller at the resumption.
+  model:
+    p.bpmn: |
+      start -> fetch
+      fetch: callActivity calls=yarn
+      torn: boundary on=fetch error=TORN out:metres==metres
+      torn -> mend
+    yarn.bpmn: "yarn: process\n  start -> spin"
+  steps:
+    - create: p
+    - *loomSuspend
+    - {throw: spin, errorCode: TORN, variables: {metres: 4}}
+    - count: {mend ACTIVATED: 0}
+    - *loomResume
+    - active: [p, mend]
+    - {activate: mend, answer: {jobs: [{variables: {metres: 4}}]}}
+
+- rule: A resumption does not repeat a buffered message that was correlated, and delivers each later one.
+  model: "start -> weave\nasked: boundary on=weave message=ask key==bale nonInterrupting"
+  steps:
+    - {create: p, variables: {bale: k}}
+    - {publish: ask, timeToLive: 60000}
+    - *loomSuspend
+    - {publish: ask, timeToLive: 60000}
+    - {publish: ask, timeToLive: 60000}
+    - *loomResume
+    - count: {asked COMPLETED: 3}

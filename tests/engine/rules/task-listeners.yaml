@@ -561,3 +561,16 @@
         JOB CREATED vet: {customHeaders: {exactly: {'io.camunda.zeebe:assignee': uma,
           'io.camunda.zeebe:action': assign, 'io.camunda.zeebe:priority': "0",
           'io.camunda.zeebe:changedAttributes': '["assignee"]', 'io.camunda.zeebe:userTaskKey': $task:lend}}}
+
+- rule: The listeners of a claim and of an update have the headers of their task.
+  model: "start -> vet\nvet: user header:floor=third taskListener:assigning=greet taskListener:updating=note"
+  steps:
+    - create: p
+    - {post: user-tasks/$task:vet/assignment, assignee: uma, allowOverride: false, as: claim, background: true}
+    - {activate: greet, answer: {jobs: [{customHeaders: {floor: third}}]}}
+    - complete: greet
+    - answered: claim
+    - {patch: user-tasks/$task:vet, changeset: {priority: 7}, as: update, background: true}
+    - {activate: note, answer: {jobs: [{customHeaders: {floor: third}}]}}
+    - complete: note
+    - answered: update

@@ -212,7 +212,7 @@
     - variables: {p: {days: 4, due: 12}}
 
 - rule: A decision's output without a name or label is named by its id in the record.
-  differs: Zeebe's name is empty. Only the records differ.
+  differs: Zeebe's name is empty. The id tells outputs apart.
   model: *fines
   steps:
     - {create: p, variables: {days: 4}}
@@ -292,3 +292,55 @@
     - create: p
     - records:
         DECISION_EVALUATION EVALUATED: {evaluatedDecisions: [{matchedRules: [{ruleId: ZB_SYNTH_RULE_ID_toll_v1_r1}]}]}
+
+- rule: The job priority of a process applies neither to its execution listeners nor to its FEEL scripts.
+  model: |
+    p: process jobPriorityDefinition.priority=12
+      start -> sum -> post
+      sum: scriptTask script.expression==2 script.resultVariable=n
+      post: businessRuleTask job=post listener:start=stamp
+  steps:
+    - create: p
+    - complete: stamp
+    - records: {JOB CREATED: [{type: stamp, priority: 0}, {type: post, priority: 12}]}
+
+- rule: A task's own priority may be an expression, whose failure is an incident without a job.
+  model: "start -> post\npost: job jobPriorityDefinition.priority==weight*2"
+  steps:
+    - {create: p, variables: {weight: 4}}
+    - create: p
+    - records: {JOB CREATED: [{priority: 8}], INCIDENT CREATED: {errorType: EXTRACT_VALUE_ERROR, jobKey: -1}}
+
+- rule: A link to the latest resource ignores its version tag.
+  model:
+    crane.rpa: '{"id": "crane"}'
+    p.bpmn: "start -> lift\nlift: job\n  <zeebe:linkedResources><zeebe:linkedResource resourceId='crane'
+      bindingType='latest' versionTag='red' resourceType='RPA' linkName='l'/></zeebe:linkedResources>"
+  steps: [{create: p}, {jobs: [lift]}]
+
+- rule: A linked form or file from the same deployment, or a form with a tag, is not replaced by a later version.
+  model:
+    slip.form: '{"id": "slip", "versionTag": "red"}'
+    hints.md: one
+    p.bpmn: "start -> a\nstart -> b\nstart -> c\na: job\n  <zeebe:linkedResources><zeebe:linkedResource
+      resourceId='slip' bindingType='deployment' resourceType='form' linkName='l'/></zeebe:linkedResources>\nb:
+      job\n  <zeebe:linkedResources><zeebe:linkedResource resourceId='slip' bindingType='versionTag'
+      versionTag='red' resourceType='form' linkName='l'/></zeebe:linkedResources>\nc:
+      job\n  <zeebe:linkedResources><zeebe:linkedResource resourceId='hints.md' bindingType='deployment'
+      resourceType='text' linkName='l'/></zeebe:linkedResources>"
+  steps:
+    - deploy: {slip.form: '{"id": "slip", "versionTag": "blue"}', hints.md: two}
+    - create: p
+    - jobs: [a, b, c]
+    - post: resources/$form:slip#1/deletion
+    - post: resources/$resource:hints.md#1/deletion
+    - create: p
+    - incidents: [a FORM_NOT_FOUND, b FORM_NOT_FOUND, c RESOURCE_NOT_FOUND]
+
+- rule: A send task needs its linked resources.
+  differs: Zeebe ignores them. Skep executes what the model declares.
+  model: "start -> post\npost: sendTask job=post\n  <zeebe:linkedResources><zeebe:linkedResource resourceId='hints.md'
+    bindingType='latest' resourceType='text'/></zeebe:linkedResources>"
+  steps:
+    - create: p
+    - incidents: [post RESOURCE_NOT_FOUND]

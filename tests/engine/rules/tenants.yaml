@@ -209,3 +209,179 @@
     - put: tenants/east/users/una
     - {post: process-instances/$element:p/resumption, user: una, status: 403}
     - records: {"!PROCESS_INSTANCE RESUME": *east8}
+
+- rule: Every kind of element with a job keeps the tenant of its process.
+  settings:
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+  steps:
+    - {post: tenants, tenantId: park, name: Park}
+    - put: tenants/park/users/admin
+    - deploy: |
+        start -> a -> b -> c -> d -> e
+        a: sendTask job=a
+        b: scriptTask job=b
+        c: businessRuleTask job=c
+        d: throw message=m job=d
+        e: end message=m job=e
+      tenantId: park
+    - {create: p, tenantId: park}
+    - complete: a
+    - complete: b
+    - complete: c
+    - complete: d
+    - complete: e
+    - records:
+        {a ACTIVATING: &park {tenantId: park}, b COMPLETED: *park, c COMPLETED: *park, d COMPLETED: *park,
+          e COMPLETED: *park, p COMPLETED: *park}
+
+- rule: A version tag selects a version of the requested tenant.
+  settings: &loomTenants
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_1_USERNAME: wes
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_1_PASSWORD: wes-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_1: wes
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_0_TENANTID: east
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_0_NAME: East
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_0_USERS_0: admin
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_TENANTID: west
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_NAME: West
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_USERS_0: admin
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_USERS_1: wes
+  steps:
+    - {deploy: "p: process versionTag.value=wool\n  start -> spin", tenantId: east}
+    - {deploy: "p: process versionTag.value=wool\n  start -> weave", tenantId: west}
+    - {create: p, processDefinitionVersionTag: wool, tenantId: east}
+    - {create: p, processDefinitionVersionTag: wool, tenantId: west}
+    - records: {JOB CREATED: [{type: spin, tenantId: east}, {type: weave, tenantId: west}]}
+
+- rule: The rejected cancellation of a called instance names its tenant and its root, at any depth.
+  settings: *loomTenants
+  steps:
+    - &loomCalls
+      deploy:
+        p.bpmn: "start -> order\norder: callActivity calls=cloth"
+        cloth.bpmn: "cloth: process\n  start -> fetch\n  fetch: callActivity calls=yarn"
+        yarn.bpmn: "yarn: process\n  start -> spin"
+      tenantId: east
+    - {create: p, tenantId: east}
+    - {cancel: cloth, status: 409}
+    - {cancel: yarn, status: 409}
+    - records:
+        "!PROCESS_INSTANCE CANCEL": [&loomRoot {tenantId: east, rootProcessInstanceKey: $element:p}, *loomRoot]
+
+- rule: A modification that is rejected for an unknown element, key or scope names its tenant and its root.
+  settings: *loomTenants
+  steps:
+    - *loomCalls
+    - {create: p, tenantId: east}
+    - {modify: p, activateInstructions: [{elementId: dye}], status: 400}
+    - {modify: p, terminateInstructions: [{elementInstanceKey: "77"}], status: 400}
+    - {modify: p, activateInstructions: [{elementId: order, ancestorElementInstanceKey: "77"}], status: 400}
+    - modify: p
+      activateInstructions: [{elementId: order, variableInstructions: [{scopeId: dye, variables: {ply: 2}}]}]
+      status: 400
+    - {modify: cloth, activateInstructions: [{elementId: dye}], status: 400}
+    - records: {"!PROCESS_INSTANCE_MODIFICATION MODIFY": [*loomRoot, *loomRoot, *loomRoot, *loomRoot, *loomRoot]}
+
+- rule: Only a member of its tenant gives an instance a business id or suspends it.
+  settings: &harbour
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_1_USERNAME: wes
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_1_PASSWORD: wes-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_1: wes
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_0_TENANTID: east
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_0_NAME: East
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_0_USERS_0: admin
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_TENANTID: west
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_NAME: West
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_USERS_0: admin
+    CAMUNDA_SECURITY_INITIALIZATION_TENANTS_1_USERS_1: wes
+  steps:
+    - {deploy: start -> load, tenantId: east}
+    - {create: p, tenantId: east}
+    - {post: process-instances/$element:p/business-id-assignment, businessId: b, user: wes, status: 404}
+    - {post: process-instances/$element:p/suspension, user: wes, status: 404}
+    - {post: process-instances/$element:p/business-id-assignment, businessId: b}
+    - post: process-instances/$element:p/suspension
+    - records: {PROCESS_INSTANCE_BUSINESS_ID ASSIGNED: {businessId: b, tenantId: east}}
+    - count: {PROCESS_INSTANCE SUSPENDED: 1}
+
+- rule: A file is found only by the members of its tenant.
+  settings: *harbour
+  steps:
+    - {deploy: {a.rpa: '{"id": "moor", "versionTag": "new"}'}, tenantId: east}
+    - get: resources/$resource:moor
+      answer: {resourceId: moor, resourceName: a.rpa, version: 1, versionTag: new, tenantId: east}
+    - {get: resources/$resource:moor, user: wes, status: 404}
+    - {get: resources/$resource:moor/content, user: wes, status: 404}
+
+- rule: A member of a tenant evaluates its decision only with the permission.
+  settings: *harbour
+  steps:
+    - {deploy: {fees.dmn: "fee: 4"}, tenantId: east}
+    - {post: users, username: ned, password: ned-password}
+    - put: tenants/east/users/ned
+    - post: decision-definitions/evaluation
+      body: {decisionDefinitionKey: $decision:fee, tenantId: east}
+      user: ned
+      status: 403
+    - {post: authorizations, ownerType: USER, ownerId: ned, resourceType: DECISION_DEFINITION, resourceId: fee,
+        permissionTypes: [CREATE_DECISION_INSTANCE]}
+    - post: decision-definitions/evaluation
+      body: {decisionDefinitionKey: $decision:fee, tenantId: east}
+      user: ned
+      answer: {output: "4"}
+
+- rule: A signal for a tenant is forbidden to a user outside it.
+  settings: *harbour
+  steps:
+    - {deploy: "horn -> load\nhorn: start signal=horn", tenantId: east}
+    - {signal: horn, tenantId: east, user: wes, status: 403}
+    - active: []
+
+- rule: A user has the tenants and roles of its groups, and the default tenant only as a member.
+  settings: *harbour
+  steps:
+    - {post: users, username: oda, password: oda-password}
+    - {post: groups, groupId: dockers, name: Dockers}
+    - {post: roles, roleId: loader, name: Loader}
+    - put: groups/dockers/users/oda
+    - put: tenants/east/groups/dockers
+    - {post: authorizations, ownerType: ROLE, ownerId: loader, resourceType: RESOURCE, resourceId: "*",
+        permissionTypes: [CREATE]}
+    - {deploy: start, tenantId: east, user: oda, status: 403}
+    - put: roles/loader/groups/dockers
+    - {deploy: start, tenantId: east, user: oda}
+    - {deploy: start, tenantId: <default>, user: oda, status: 403}
+    - put: tenants/%3Cdefault%3E/users/oda
+    - {deploy: start, tenantId: <default>, user: oda}
+
+- rule: A tenant is deleted with the permission for its id, and its members lose access at once.
+  settings: *harbour
+  steps:
+    - {post: users, username: pat, password: pat-password}
+    - {post: authorizations, ownerType: USER, ownerId: pat, resourceType: PROCESS_DEFINITION, resourceId: "*",
+        permissionTypes: [UPDATE_PROCESS_INSTANCE]}
+    - {post: tenants, tenantId: dock, name: Dock}
+    - {delete: tenants/dock, user: pat, status: 403}
+    - put: tenants/dock/users/pat
+    - {signal: horn, tenantId: dock, user: pat}
+    - {post: authorizations, ownerType: USER, ownerId: pat, resourceType: TENANT, resourceId: dock,
+        permissionTypes: [DELETE]}
+    - {delete: tenants/dock, user: pat}
+    - {signal: horn, tenantId: dock, user: pat, status: 403}

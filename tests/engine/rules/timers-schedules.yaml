@@ -92,3 +92,23 @@
   steps:
     - count: {p COMPLETED: 1}
     - records: {TIMER CREATED: {dueDate: $time:2031-01-06T01:00:00Z}}
+
+- rule: A reinstated cycle does not make up for a run that was due while another version had its own.
+  differs: Zeebe starts another instance at once (source only). A deployment must not repeat scheduled work.
+  model: "tick: start cycle=R/2031-01-06T01:00:00Z/PT1H"
+  steps:
+    - clock: 70m
+    - deploy: "tick: start cycle=R/2031-01-06T02:00:00Z/PT1H"
+    - clock: 1h
+    - post: resources/$definition:p/deletion
+    - count: {p COMPLETED: 2}
+    - records: {TIMER CREATED: {dueDate: $time:2031-01-06T03:00:00Z}}
+
+- rule: A computed cycle that is deployed again at the instant of its run does not repeat it.
+  differs: Zeebe starts another instance at once (source only). A deployment must not repeat scheduled work.
+  model: &computed |
+    tick: start cycle='="R/" + string(today()) + "T06:00:00Z/P1D"'
+  steps:
+    - clock: 6h
+    - deploy: {other.bpmn: *computed}
+    - count: {p COMPLETED: 1}

@@ -152,10 +152,9 @@
   model: *plain
   steps: [{create: p}, *claim, {order: [USER_TASK CLAIMING, USER_TASK ASSIGNED]}]
 
-- rule: A change without listeners has no records of its request.
-  differs: Zeebe encloses it in ASYNC_REQUEST RECEIVED and PROCESSED. Skep lacks these records.
+- rule: A change without listeners is enclosed in the records of its request.
   model: *plain
-  steps: [{create: p}, *claim, {count: {ASYNC_REQUEST *: 0, USER_TASK ASSIGNED: 1}}]
+  steps: [{create: p}, *claim, {order: [ASYNC_REQUEST RECEIVED, USER_TASK ASSIGNED, ASYNC_REQUEST PROCESSED]}]
 
 - rule: Elements and tasks have the tenant of their process, and the task is unknown to the users of others.
   settings: &tenants
@@ -407,3 +406,72 @@
     - {patch: user-tasks/$task:prune, changeset: {dueDate: &spring '2031-04-03T08:15+01:00', colour: red}}
     - {patch: user-tasks/$task:prune, changeset: {dueDate: *spring}}
     - records: {USER_TASK UPDATED: [{changedAttributes: [dueDate]}, {changedAttributes: []}]}
+
+- rule: Each record of a task in nested called instances names the outermost one as its root.
+  model:
+    p.bpmn: "start -> a\na: callActivity calls=q"
+    q.bpmn: "q: process\n  start -> b\n  b: callActivity calls=r"
+    r.bpmn: "r: process\n  start -> vet\n  vet: user"
+  steps:
+    - create: p
+    - post: user-tasks/$task:vet/completion
+    - records:
+        USER_TASK *: [&vet-root {rootProcessInstanceKey: $element:p}, *vet-root, *vet-root, *vet-root]
+
+- rule: The permission to update as the assignee, a candidate or a member of a candidate group covers only such tasks.
+  settings: &vet-tenants
+    CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+    CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
+    CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED: true
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_USERNAME: admin
+    CAMUNDA_SECURITY_INITIALIZATION_USERS_0_PASSWORD: admin-password
+    CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0: admin
+  steps:
+    - &vet-park {post: tenants, tenantId: park, name: Park}
+    - &vet-uma {post: users, username: uma, password: uma-password, name: Uma, email: uma@example.org}
+    - {post: groups, groupId: wardens, name: Wardens}
+    - put: groups/wardens/users/uma
+    - put: tenants/park/users/admin
+    - put: tenants/park/users/uma
+    - deploy: |
+        start -> a
+        start -> b
+        start -> c
+        a: user assignmentDefinition.assignee=uma
+        b: user assignmentDefinition.candidateUsers='vic, uma'
+        c: user assignmentDefinition.candidateGroups='cooks, wardens'
+      tenantId: park
+    - {create: p, tenantId: park}
+    - {patch: user-tasks/$task:a, action: nudge, user: uma, status: 403}
+    - &vet-grant {post: authorizations, ownerType: USER, ownerId: uma, resourceType: USER_TASK,
+        permissionTypes: [UPDATE], resourcePropertyName: assignee}
+    - {patch: user-tasks/$task:a, action: nudge, user: uma}
+    - {patch: user-tasks/$task:b, action: nudge, user: uma, status: 403}
+    - {<<: *vet-grant, resourcePropertyName: candidateUsers}
+    - {patch: user-tasks/$task:b, action: nudge, user: uma}
+    - {patch: user-tasks/$task:c, action: nudge, user: uma, status: 403}
+    - {<<: *vet-grant, resourcePropertyName: candidateGroups}
+    - {patch: user-tasks/$task:c, action: nudge, user: uma}
+
+- rule: The permission to update the tasks of a process covers every change, whose records have the tenant.
+  settings: *vet-tenants
+  steps:
+    - *vet-park
+    - *vet-uma
+    - put: tenants/park/users/admin
+    - put: tenants/park/users/uma
+    - {post: authorizations, ownerType: USER, ownerId: uma, resourceType: PROCESS_DEFINITION, resourceId: p,
+        permissionTypes: [UPDATE_USER_TASK]}
+    - {deploy: "start -> vet\nvet: user", tenantId: park}
+    - {create: p, tenantId: park}
+    - {post: user-tasks/$task:vet/assignment, assignee: vic, allowOverride: false, user: uma}
+    - {post: user-tasks/$task:vet/assignment, assignee: zoe, user: uma}
+    - {patch: user-tasks/$task:vet, action: nudge, user: uma}
+    - {post: user-tasks/$task:vet/completion, user: uma}
+    - records:
+        USER_TASK CLAIMING: {tenantId: park, assignee: vic}
+        USER_TASK ASSIGNING: &vet-assigned {tenantId: park, action: assign, changedAttributes: [assignee]}
+        USER_TASK ASSIGNED: *vet-assigned
+        USER_TASK UPDATING: {tenantId: park}
+        USER_TASK UPDATED: {tenantId: park}
+        USER_TASK COMPLETING: {tenantId: park}

@@ -55,6 +55,16 @@ pub trait Brokers: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// The id in the cluster record, if this node has it.
+    fn cluster_id(&self) -> Option<String> {
+        None
+    }
+
+    /// The indexes of the partitions, if they can be asked.
+    fn queries(&self) -> Option<&dyn crate::Queries> {
+        None
+    }
+
     /// The way to wait for jobs at the brokers, if all of them support it.
     fn job_waits(&self) -> Option<&dyn JobWaits> {
         None

@@ -371,3 +371,7 @@ pub const NEAR_MATCHES_MAX: usize = 10;
 
 /// Characters of a name or correlation key that are compared for this: the cost is quadratic.
 pub const NEAR_MATCH_CHARS_MAX: usize = 128;
+
+/// How often a poll asks a partition again because all its jobs lacked a secret. Each raises
+/// incidents, and the next poll continues.
+pub(crate) const WITHHELD_ROUNDS_MAX: u32 = 16;

@@ -8,7 +8,7 @@ use skep_gateway::rest::asked::{Asked, Json};
 use skep_gateway::rest::problem::Problem;
 use skep_gateway::rest::shape::{Document, Key, answers, requests};
 use skep_protocol::values::{AgentConfiguration, AgentHistory, AgentInstance, AgentUsage};
-use skep_protocol::{AgentInstanceIntent, Command, RecordValue};
+use skep_protocol::{AgentInstanceIntent, Command, Feature, RecordValue};
 use skep_query::enums::AGENT_ROLE;
 
 const STATUSES: &[&str] = &["IDLE", "THINKING", "TOOL_CALLING", "TOOL_DISCOVERY"];
@@ -53,11 +53,11 @@ requests! {
     }
     /// What one call of the model consumed.
     AgentCallMetrics {
-        input_tokens: Option<u32>,
-        output_tokens: Option<u32>,
-        reasoning_token_count: Option<u32>,
-        cache_creation_token_count: Option<u32>,
-        cache_read_token_count: Option<u32>,
+        input_tokens: Option<i64>,
+        output_tokens: Option<i64>,
+        reasoning_token_count: Option<i64>,
+        cache_creation_token_count: Option<i64>,
+        cache_read_token_count: Option<i64>,
         duration_ms: Option<i64>,
     }
     /// A tool that the agent can call.
@@ -108,8 +108,20 @@ pub async fn update(asked: Asked, sent: AgentReport) -> Result<Json<AgentReportR
 async fn send(
     asked: &Asked,
     intent: AgentInstanceIntent,
-    report: AgentInstance,
+    mut report: AgentInstance,
 ) -> Result<Json<AgentReportResult>, Problem> {
+    // An earlier release stores the limits as they are sent.
+    if !asked
+        .gateway
+        .brokers
+        .feature_level()
+        .supports(Feature::FullerRecords)
+    {
+        for item in &mut report.history {
+            item.configuration
+                .complete_limits(&AgentConfiguration::default());
+        }
+    }
     // The element instance decides the partition: a restored agent may have moved.
     let element = skep_protocol::Key(report.element_instance_key);
     let command = Command::new(element, intent, report);
@@ -236,11 +248,15 @@ fn configuration(sent: &AgentReportItem) -> Result<AgentConfiguration, String> {
         .filter(|tools| is_configuration || !tools.is_empty());
     let tools = tools.map(|tools| array(tools.iter().map(tool)));
     let limits = sent.limits.as_ref().map(|limits| {
-        json!({
-            "maxModelCalls": limits.max_model_calls.unwrap_or(-1),
-            "maxToolCalls": limits.max_tool_calls.unwrap_or(-1),
-            "maxTokens": limits.max_tokens.unwrap_or(-1),
-        })
+        let all = [
+            ("maxModelCalls", limits.max_model_calls.map(i64::from)),
+            ("maxToolCalls", limits.max_tool_calls.map(i64::from)),
+            ("maxTokens", limits.max_tokens),
+        ];
+        Value::from_iter(
+            all.into_iter()
+                .filter_map(|(name, limit)| Some((name, limit?))),
+        )
     });
     Ok(AgentConfiguration {
         model: sent.model.clone().unwrap_or_default(),
@@ -263,7 +279,7 @@ fn metrics(sent: &AgentCallMetrics) -> (String, AgentUsage) {
         "cacheReadTokenCount": sent.cache_read_token_count,
         "durationMs": sent.duration_ms,
     });
-    let count = |tokens: Option<u32>| tokens.map_or(0, i64::from);
+    let count = |tokens: Option<i64>| tokens.unwrap_or(0).max(0);
     let usage = AgentUsage {
         input_tokens: count(sent.input_tokens),
         output_tokens: count(sent.output_tokens),

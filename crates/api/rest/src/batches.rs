@@ -296,6 +296,7 @@ async fn delete(asked: Asked, sent: Reference, entity: Entity) -> Result<(), Pro
     let deletion = HistoryDeletion {
         resource_key: key,
         is_decision,
+        is_definition: false,
     };
     Ok(batches::delete_history(&asked.gateway, deletion, terms).await?)
 }

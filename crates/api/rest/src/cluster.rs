@@ -84,7 +84,7 @@ pub async fn topology(asked: Asked, (): ()) -> Result<Json<Topology>, Problem> {
     let topology = asked.gateway.brokers.topology();
     Ok(Json(Topology {
         brokers: topology.brokers().iter().map(broker).collect(),
-        cluster_id: None,
+        cluster_id: asked.gateway.brokers.cluster_id(),
         cluster_size: topology.cluster_size(),
         partitions_count: topology.partition_count(),
         replication_factor: topology.replication_factor(),

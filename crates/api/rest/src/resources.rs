@@ -9,9 +9,11 @@ use skep_gateway::rest::asked::{Answer, Asked, Content, Json};
 use skep_gateway::rest::multipart;
 use skep_gateway::rest::older::Older;
 use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Document, Key, Schemas, answers, requests};
+use skep_gateway::rest::shape::{Key, Schemas, answers, requests};
 use skep_protocol::Tenant;
 use skep_protocol::values::{self, DeploymentResource};
+
+use crate::batches::CreatedBatch;
 
 /// Files to deploy together.
 pub struct Files {
@@ -90,9 +92,8 @@ answers! {
     /// A resource that was deleted.
     DeletedResource {
         resource_key: Key,
-        /// The one that deletes the history begins when the last instance has ended, so it is not
-        /// known here.
-        batch_operation: Option<Document>,
+        /// The one that deletes the history; null if it waits for the last instance of a process.
+        batch_operation: Option<CreatedBatch>,
     }
 }
 
@@ -220,7 +221,7 @@ fn deployed(created: values::Deployment, tenant: &Tenant) -> Vec<Deployed> {
 }
 
 /// The answer to a deletion.
-pub struct Deleted(i64);
+pub struct Deleted(i64, Option<CreatedBatch>);
 
 impl Answer for Deleted {
     fn describe(schemas: &mut Schemas) -> (u16, Option<(&'static str, Value)>) {
@@ -234,7 +235,7 @@ impl Answer for Deleted {
             Some(_) => StatusCode::NO_CONTENT.into_response(),
             None => Json(DeletedResource {
                 resource_key: Key(self.0),
-                batch_operation: None,
+                batch_operation: self.1,
             })
             .respond(None),
         }
@@ -244,6 +245,12 @@ impl Answer for Deleted {
 /// Deletes a process, the decisions of a file, a form, or another file.
 pub async fn delete(asked: Asked, sent: ResourceDeletion) -> Result<Deleted, Problem> {
     let (key, terms) = (asked.key()?, asked.referred(sent.operation_reference)?);
-    resources::delete(&asked.gateway, key, sent.delete_history, terms).await?;
-    Ok(Deleted(key))
+    let batch = resources::delete(&asked.gateway, key, sent.delete_history, terms).await?;
+    Ok(Deleted(
+        key,
+        batch.map(|(key, kind)| CreatedBatch {
+            batch_operation_key: Key(key),
+            batch_operation_type: kind.name(),
+        }),
+    ))
 }

@@ -123,7 +123,7 @@ pub async fn topology(asked: Asked, (): ()) -> Result<Json<ClusterTopology>, Pro
     });
     Ok(Json(ClusterTopology {
         brokers: brokers.collect(),
-        cluster_id: None,
+        cluster_id: asked.gateway.brokers.cluster_id(),
         cluster_size: topology.cluster_size(),
         gateway_version: GATEWAY_VERSION,
         physical_tenants: vec![PhysicalTenant {

@@ -208,7 +208,7 @@ impl Edit {
         Ok(())
     }
 
-    /// A user keeps what the command leaves empty.
+    /// A user keeps what the command leaves empty and does not clear.
     fn update(&mut self, entry: &Entry, command: &Identity) -> Result<(), Rejection> {
         let before = self.directory.find(&Entry::new(entry.kind(), &entry.id))?;
         check_changeable(before)?;
@@ -224,6 +224,12 @@ impl Edit {
             let kept = [&before.name, &before.email, &before.password_hash];
             for (field, kept) in fields.into_iter().zip(kept).filter(|it| it.0.is_empty()) {
                 field.clone_from(kept);
+            }
+            if std::mem::take(&mut entry.clears_name) {
+                entry.name.clear();
+            }
+            if std::mem::take(&mut entry.clears_email) {
+                entry.email.clear();
             }
         }
         if entry.encoded_len() > before.encoded_len() {

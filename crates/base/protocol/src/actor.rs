@@ -101,6 +101,6 @@ mod tests {
         // This is also how versions read it that know no signatures.
         assert_eq!(values::Job::decode(&bytes[..]), Ok(job.clone()));
         assert_eq!(signed_by(&job.encode_to_vec()), None);
-        assert_eq!(signature(None), []);
+        assert!(signature(None).is_empty());
     }
 }

@@ -109,6 +109,8 @@ features! {
     FullerRecords = V5,
     /// Models that Zeebe accepts and level 4 rejects.
     RelaxedValidation = V5,
+    /// Start messages that go to the partition of their business id, even if ids are not unique.
+    RoutedBusinessIds = V5,
 }
 
 impl FeatureLevel {

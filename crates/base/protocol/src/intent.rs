@@ -217,6 +217,7 @@ intents! {
     /// Many element instances, processed in portions.
     ProcessInstanceBatch = 34, "PROCESS_INSTANCE_BATCH", ProcessInstanceBatchIntent {
         Terminate = 0 "TERMINATE" command, Activate = 1 "ACTIVATE" command,
+        Terminated = 2 "TERMINATED" event, Activated = 3 "ACTIVATED" event,
     }
     /// Many messages, processed together.
     MessageBatch = 35, "MESSAGE_BATCH", MessageBatchIntent { Expire = 0 "EXPIRE" command, }

@@ -69,6 +69,9 @@ const fn level_of_intent(intent: Intent) -> FeatureLevel {
 /// Fields that an earlier release would silently ignore, highest level first.
 fn level_of_fields(value: &RecordValue) -> FeatureLevel {
     match value {
+        RecordValue::ResourceDeletion(deletion) if deletion.resource_id.is_some() => {
+            Feature::FullerRecords.level()
+        }
         RecordValue::JobBatch(batch) if !batch.held.is_empty() => FeatureLevel::V4,
         RecordValue::Message(message) if message.is_consumed => FeatureLevel::V4,
         _ if has_trace_parent(value) => Feature::Traces.level(),

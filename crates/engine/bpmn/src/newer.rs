@@ -93,6 +93,15 @@ pub fn newer_than_fourth_release(resource: &[u8]) -> Option<&'static str> {
             "formDefinition" => non_empty(node, "formKey")
                 .and(non_empty(node, "formId").or(non_empty(node, "externalReference")))
                 .map(|_| "a 'formKey' beside another form"),
+            "timeDate" | "timeCycle" | "timeDuration" => {
+                let event = node.parent()?.parent()?;
+                (is_bpmn(event, "startEvent")
+                    && is_bpmn(event.parent()?, "process")
+                    && Expression::parse(content(node).trim().strip_prefix('=')?)
+                        .ok()?
+                        .needs_variables())
+                .then_some("a cluster variable in a start timer")
+            }
             "compensateEventDefinition" => {
                 let id = non_empty(node, "activityRef")?.rsplit(':').next()?;
                 (*scopes.get(id.trim())? != node.parent()?.parent())

@@ -195,6 +195,22 @@ impl Cycle {
         }
     }
 
+    /// For a cycle whose start date has passed: the number of its times up to now, and the next one.
+    #[must_use]
+    pub fn position(&self, now_ms: i64, zone: &TimeZone) -> Option<(i64, i64)> {
+        match &self.schedule {
+            Schedule::Interval {
+                start: Some(start),
+                zone: own,
+                interval,
+                ..
+            } if start.due_ms <= now_ms && interval.is_positive() => {
+                interval.next_multiple(start.due_ms, now_ms, own.as_ref().unwrap_or(zone))
+            }
+            _ => None,
+        }
+    }
+
     /// The due date after the one at `previous_due_ms`; `None` if there is none. The caller counts
     /// the repetitions.
     ///
@@ -217,7 +233,9 @@ impl Cycle {
         {
             // A timer that has drifted, in Zeebe or an earlier release, stands for the nearest time.
             let covered = previous_due_ms.saturating_add(interval.due_in_average_months() / 2);
-            return interval.next_multiple(start_ms, now_ms.max(covered), zone);
+            return interval
+                .next_multiple(start_ms, now_ms.max(covered), zone)
+                .map(|(_, due)| due);
         }
         let next = interval.due_after(previous_due_ms, zone);
         Some(match next > now_ms {

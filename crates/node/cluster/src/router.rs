@@ -467,6 +467,14 @@ fn unanswered(error: RequestError) -> BrokerError {
 }
 
 impl Brokers for Router {
+    fn cluster_id(&self) -> Option<String> {
+        self.nodes.ownership()?.cluster_id()
+    }
+
+    fn queries(&self) -> Option<&dyn Queries> {
+        Some(self)
+    }
+
     fn supported_level(&self) -> FeatureLevel {
         self.view.supported_level()
     }

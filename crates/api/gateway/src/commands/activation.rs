@@ -24,6 +24,8 @@ use crate::secrets;
 pub struct Activated {
     gateway: Arc<Gateway>,
     batch: JobBatch,
+    /// Whether jobs were taken out for a missing secret, so that others can take their places.
+    pub has_withheld: bool,
 }
 
 impl Activated {
@@ -32,11 +34,17 @@ impl Activated {
         if let Some(principal) = caller.principal() {
             gateway.config.calls.skipped.record(principal, &batch);
         }
-        let mut activated = Activated { gateway, batch };
+        let mut activated = Activated {
+            gateway,
+            batch,
+            has_withheld: false,
+        };
         let mut jobs = activated.batch.jobs.iter().flat_map(|one| &one.job);
         if jobs.any(|job| !job.secret_references.is_empty()) {
+            let count = activated.batch.jobs.len();
             // Boxed, because it is large and rare.
             Box::pin(secrets::fill(&activated.gateway, &mut activated.batch)).await;
+            activated.has_withheld = activated.batch.jobs.len() < count;
         }
         activated
     }

@@ -10,8 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::{FutureExt, StreamExt, stream};
-use skep_dispatch::BrokerError;
-use skep_dispatch::Undelivered;
+use skep_dispatch::{BrokerError, Undelivered};
 use skep_protocol::values::{ActivatedJob, JobBatch};
 use skep_protocol::{Command, JobIntent, Key, PartitionId};
 use tokio::sync::mpsc;
@@ -20,6 +19,7 @@ use tracing::{debug, warn};
 
 pub use self::deliveries::Deliveries;
 use self::deliveries::{Message, send};
+use super::activation::Activated;
 use super::{Gateway, NotActivated, activate_on, check_name, jobs};
 use crate::access::Caller;
 use crate::coverage::LineKey;
@@ -27,7 +27,7 @@ use crate::failure::Failure;
 use crate::job_scopes::{TenantFilter, Worker};
 use crate::limits::{
     CLIENT_TIMEOUT_MAX, DUPLICATE_RETURN_TIMEOUT_MS, HAND_BACK_PARALLEL_MAX, OVERSIZE_JOB_PAUSE,
-    POLL_MARGIN,
+    POLL_MARGIN, WITHHELD_ROUNDS_MAX,
 };
 use crate::pollers::PollerId;
 use crate::routing;
@@ -217,13 +217,15 @@ impl<J: ClientJob> Poll<J> {
         wanted: i32,
         delivered: &mut i32,
     ) -> Result<(), Unanswered> {
+        let mut replacements = 0..WITHHELD_ROUNDS_MAX;
         loop {
             if self.out.is_closed() {
                 return Err(Unanswered::Broken(Broken::Ended));
             }
             // The first request passes the client's number on unchanged, since the engine validates
             // it.
-            let mut batch = self.ask(partition, wanted - *delivered).await?;
+            let activated = self.ask(partition, wanted - *delivered).await?;
+            let (has_withheld, mut batch) = (activated.has_withheld, activated.take());
             // After a duplicate, further requests would find the same jobs for ever.
             let more = !self.remove_duplicates(&mut batch)
                 && batch.truncated
@@ -233,19 +235,21 @@ impl<J: ClientJob> Poll<J> {
                 // The message is full; others may try for the rest.
                 *delivered = wanted;
             }
-            if !more || *delivered >= wanted {
+            // Jobs that are in hand do not wait for replacements.
+            let replaces = has_withheld && *delivered == 0 && replacements.next().is_some();
+            if !(more || replaces) || *delivered >= wanted {
                 return Ok(());
             }
         }
     }
 
-    async fn ask(&self, partition: PartitionId, wanted: i32) -> Result<JobBatch, Unanswered> {
+    async fn ask(&self, partition: PartitionId, wanted: i32) -> Result<Activated, Unanswered> {
         let batch = JobBatch {
             max_jobs_to_activate: wanted,
             ..self.wanted.clone()
         };
         match activate_on(&self.gateway, &self.worker, partition, batch).await {
-            Ok(activated) => Ok(activated.take()),
+            Ok(activated) => Ok(activated),
             Err(NotActivated::Unanswered(error)) => Err(Unanswered::Skipped(error)),
             Err(NotActivated::Failed(failure)) => Err(Unanswered::Broken(Broken::Failed(failure))),
         }

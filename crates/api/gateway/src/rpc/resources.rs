@@ -8,10 +8,12 @@ use super::{enter_tenant, terms};
 use crate::access::Caller;
 use crate::commands::{Gateway, check_name, resources};
 use crate::failure::Failure;
+use crate::proto::batch_operation_created_result::BatchOperationTypeEnum;
 use crate::proto::{
-    DecisionMetadata, DecisionRequirementsMetadata, DeleteResourceRequest, DeleteResourceResponse,
-    DeployProcessRequest, DeployProcessResponse, DeployResourceRequest, DeployResourceResponse,
-    Deployment, FormMetadata, ProcessMetadata, deployment,
+    BatchOperationCreatedResult, DecisionMetadata, DecisionRequirementsMetadata,
+    DeleteResourceRequest, DeleteResourceResponse, DeployProcessRequest, DeployProcessResponse,
+    DeployResourceRequest, DeployResourceResponse, Deployment, FormMetadata, ProcessMetadata,
+    deployment,
 };
 
 pub async fn deploy(
@@ -123,10 +125,15 @@ pub async fn delete(
     );
     let request = request.get_ref();
     let and_history = request.delete_history.unwrap_or_default();
-    resources::delete(gateway, request.resource_key, and_history, terms).await?;
+    let batch = resources::delete(gateway, request.resource_key, and_history, terms).await?;
     Ok(DeleteResourceResponse {
         resource_key: request.resource_key.to_string(),
-        batch_operation: None,
+        batch_operation: batch.map(|(key, kind)| BatchOperationCreatedResult {
+            batch_operation_key: key.to_string(),
+            batch_operation_type: BatchOperationTypeEnum::from_str_name(kind.name())
+                .unwrap_or_default()
+                .into(),
+        }),
     })
 }
 

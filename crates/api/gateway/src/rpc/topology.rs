@@ -19,7 +19,7 @@ pub async fn topology(
         cluster_size: topology.cluster_size() as i32,
         partitions_count: topology.partition_count() as i32,
         replication_factor: topology.replication_factor() as i32,
-        cluster_id: String::new(),
+        cluster_id: gateway.brokers.cluster_id().unwrap_or_default(),
         gateway_version: GATEWAY_VERSION.to_owned(),
     })
 }

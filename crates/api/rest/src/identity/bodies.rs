@@ -130,6 +130,8 @@ impl Body for UserRequest {
 
     fn into_entry(self) -> Result<(Entry, Option<String>), Problem> {
         let mut entry = Entry::new(Self::KIND, &self.username.unwrap_or_default());
+        entry.clears_name = self.name.as_deref() == Some("");
+        entry.clears_email = self.email.as_deref() == Some("");
         entry.name = self.name.unwrap_or_default();
         entry.email = self.email.unwrap_or_default();
         Ok((entry, self.password.filter(|password| !password.is_empty())))

@@ -49,6 +49,7 @@ pub(super) fn job(row: &Row, state: &Row) -> Result<StoredJob> {
             .into(),
         job,
         is_skipped: false,
+        is_first_lease: false,
     })
 }
 
@@ -187,6 +188,7 @@ pub(super) fn compensation(row: &Row) -> Result<(Key, values::CompensationSubscr
         compensation_handler_id: record.text_or_empty("compensationHandlerId")?,
         compensation_handler_instance_key: Key::NONE.0,
         variables: String::new(),
+        enclosing: None,
     };
     Ok((row.last_key()?, subscription))
 }

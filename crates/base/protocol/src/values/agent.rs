@@ -186,12 +186,24 @@ impl AgentConfiguration {
             ("provider", &self.provider),
             ("systemPrompt", &self.system_prompt),
             ("tools", &self.tools),
-            ("maxTokens", &self.limits),
-            ("maxModelCalls", &self.limits),
-            ("maxToolCalls", &self.limits),
         ];
-        let set = all.into_iter().filter(|(_, value)| !value.is_empty());
-        set.map(|(name, _)| name.to_owned()).collect()
+        let set = all
+            .into_iter()
+            .filter(|(_, value)| !value.is_empty())
+            .map(|(name, _)| name);
+        let limits = ["maxTokens", "maxModelCalls", "maxToolCalls"]
+            .into_iter()
+            .filter(|name| self.limits.contains(name));
+        set.chain(limits).map(str::to_owned).collect()
+    }
+
+    /// If only some limits are set, takes the others from an earlier configuration.
+    pub fn complete_limits(&mut self, earlier: &AgentConfiguration) {
+        let parse = serde_json::from_str::<serde_json::Map<String, serde_json::Value>>;
+        if let (Ok(own), Ok(mut all)) = (parse(&self.limits), parse(earlier.limits_json())) {
+            all.extend(own);
+            self.limits = serde_json::Value::Object(all).to_string();
+        }
     }
 
     /// Overwrites the settings that `changes` has.
@@ -258,4 +270,20 @@ pub fn agent_definition_key(process_definition_key: i64, element_id: &str) -> i6
         (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
     });
     (hash >> 13) as i64
+}
+
+impl AgentHistory {
+    /// Its id and keys, without its content.
+    #[must_use]
+    pub fn reference(&self) -> AgentHistory {
+        AgentHistory {
+            history_item_key: self.history_item_key,
+            history_item_id: self.history_item_id.clone(),
+            agent_instance_key: self.agent_instance_key,
+            process_instance_key: self.process_instance_key,
+            element_instance_key: self.element_instance_key,
+            job_key: self.job_key,
+            ..AgentHistory::default()
+        }
+    }
 }

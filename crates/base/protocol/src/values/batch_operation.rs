@@ -133,6 +133,9 @@ pub struct BatchOperationCreation {
     /// For a change of timers: what changes.
     #[prost(message, optional, boxed, tag = "14")]
     pub timer_update: Option<Box<TimerUpdate>>,
+    /// The deleted definition whose history the items are.
+    #[prost(message, optional, boxed, tag = "15")]
+    pub history_of: Option<Box<HistoryDeletion>>,
 }
 
 impl BatchOperationCreation {
@@ -285,4 +288,7 @@ pub struct HistoryDeletion {
     /// Whether it is a decision instance.
     #[prost(bool, tag = "2")]
     pub is_decision: bool,
+    /// Whether it is the definition instead, all of whose instances have been deleted.
+    #[prost(bool, tag = "3")]
+    pub is_definition: bool,
 }

@@ -104,4 +104,7 @@ pub struct CompensationSubscription {
     /// Local variables of a scope, as a JSON object.
     #[prost(string, tag = "10")]
     pub variables: String,
+    /// Once it is triggered: the subscription of the completed scope around it, or 0.
+    #[prost(int64, optional, tag = "11")]
+    pub enclosing: Option<i64>,
 }

@@ -128,6 +128,12 @@ pub struct IdentityEntry {
     /// Codes of [`Permission`]s.
     #[prost(bytes = "vec", tag = "15")]
     pub permissions: Vec<u8>,
+    /// Only in the update of a user: whether an empty name replaces the stored one.
+    #[prost(bool, tag = "16")]
+    pub clears_name: bool,
+    /// The same for the address.
+    #[prost(bool, tag = "17")]
+    pub clears_email: bool,
 }
 
 impl IdentityEntry {

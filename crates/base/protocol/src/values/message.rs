@@ -110,6 +110,9 @@ pub struct MessageSubscription {
     /// Business id of the process instance; empty if it has none.
     #[prost(string, tag = "12")]
     pub business_id: String,
+    /// For exporters: the catch element.
+    #[prost(message, optional, boxed, tag = "13")]
+    pub element: Option<Box<CatchElement>>,
 }
 
 /// A message subscription on the process instance's partition.
@@ -186,6 +189,9 @@ pub struct MessageStartEventSubscription {
     /// After correlation: the message's variables, as a JSON object.
     #[prost(string, tag = "8")]
     pub variables: String,
+    /// After correlation: the message's business id.
+    #[prost(string, optional, tag = "9")]
+    pub business_id: Option<String>,
 }
 
 /// A process instance that another partition is to start for a message, since it knows who has the
@@ -276,4 +282,21 @@ pub struct Timer {
     /// Its due date before it was first rescheduled, from which a cycle continues.
     #[prost(sint64, optional, tag = "7")]
     pub planned_date: Option<i64>,
+}
+
+/// The element of a subscription, which the message's partition cannot look up.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct CatchElement {
+    /// Element id.
+    #[prost(string, tag = "1")]
+    pub id: String,
+    /// Element type.
+    #[prost(enumeration = "super::BpmnElementType", tag = "2")]
+    pub element_type: i32,
+    /// Process definition.
+    #[prost(int64, tag = "3")]
+    pub process_definition_key: i64,
+    /// Root process instance; 0 if that is the subscription's own.
+    #[prost(int64, tag = "4")]
+    pub root_key: i64,
 }

@@ -35,15 +35,18 @@ pub struct ResourceDeletion {
     /// The same for the evaluations of decisions.
     #[prost(string, tag = "5")]
     pub decision_history: String,
-    /// Only in events that delete history: whether the resource holds decisions.
+    /// If history is deleted: whether the resource holds decisions.
     #[prost(bool, optional, tag = "6")]
     pub is_decision: Option<bool>,
     /// In events: the type of the resource.
     #[prost(string, optional, tag = "7")]
     pub resource_type: Option<String>,
-    /// In events: its id.
+    /// Its id. A command has it only to delete the history of a resource that is already deleted.
     #[prost(string, optional, tag = "8")]
     pub resource_id: Option<String>,
+    /// In events: the batch operation that deletes the history, if it begins at once.
+    #[prost(int64, optional, tag = "9")]
+    pub batch_operation_key: Option<i64>,
 }
 
 /// The modification of a process instance.

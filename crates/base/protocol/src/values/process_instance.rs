@@ -210,6 +210,11 @@ pub struct ProcessInstanceCreation {
 }
 
 impl ProcessInstanceCreation {
+    /// Whether the event with this key is that of a start event, and not of a client's command.
+    pub fn is_by_event(&self, key: crate::Key) -> bool {
+        key.0 == self.process_instance_key
+    }
+
     /// The same for records: without the content of an instance that comes back, and without the
     /// client's span.
     pub fn without_past(&self) -> ProcessInstanceCreation {

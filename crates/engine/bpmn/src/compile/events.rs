@@ -223,7 +223,13 @@ impl<'a> Compiler<'_, 'a> {
                 Timer::Duration(TimerSource::Expression(time))
                 | Timer::Date(TimerSource::Expression(time))
                 | Timer::Cycle(TimerSource::Expression(time)),
-            ) => Some(time),
+            ) if time
+                .variables()
+                .iter()
+                .any(|name| **name != *skep_feel::HOST) =>
+            {
+                Some(time)
+            }
             _ => None,
         };
         if let Some(expression) = expression {

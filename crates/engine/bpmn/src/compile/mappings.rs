@@ -2,6 +2,8 @@
 
 use skep_feel::{Mapping, MappingSource, Mappings, Value};
 
+use std::collections::BTreeSet;
+
 use super::Compiler;
 use crate::document::{FlowNode, Node, extensions, non_empty, zeebe_children};
 use crate::model::outside::of_mapping;
@@ -56,5 +58,16 @@ pub(super) fn outside(inputs: &Mappings) -> Vec<OutsideValue> {
         MappingSource::Expression(source) => of_mapping(source, &input.target),
         MappingSource::Constant(_) => Vec::new(),
     };
-    inputs.as_slice().iter().flat_map(of_input).collect()
+    let mut found = Vec::new();
+    // A later target replaces one that it equals, contains or lies in.
+    let (mut later, mut around_later) = (BTreeSet::new(), BTreeSet::new());
+    for input in inputs.as_slice().iter().rev() {
+        let prefixes = || (1..=input.target.len()).map(|length| &input.target[..length]);
+        if !around_later.contains(&input.target[..]) && !prefixes().any(|it| later.contains(it)) {
+            found.push(of_input(input));
+        }
+        later.insert(&input.target[..]);
+        around_later.extend(prefixes());
+    }
+    found.into_iter().rev().flatten().collect()
 }

@@ -64,12 +64,13 @@ impl Duration {
     }
 
     /// The first instant after `after_ms` that is a whole number of these from `start_ms`.
+    /// Returns the number of intervals, and the time.
     pub(super) fn next_multiple(
         self,
         start_ms: i64,
         after_ms: i64,
         zone: &TimeZone,
-    ) -> Option<i64> {
+    ) -> Option<(i64, i64)> {
         let nth = |count: i64| {
             let [months, days, millis] = self.parts().map(|part| part.checked_mul(count));
             let whole = Duration {
@@ -88,7 +89,7 @@ impl Duration {
                 false => ahead = middle,
             }
         }
-        nth(ahead).filter(|due| *due > after_ms)
+        Some((ahead, nth(ahead).filter(|due| *due > after_ms)?))
     }
 
     fn calendar_due_after(&self, from_ms: i64, zone: &TimeZone) -> Option<i64> {

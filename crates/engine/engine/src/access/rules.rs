@@ -105,7 +105,11 @@ pub(super) fn of(command: &Command) -> Rule<'_> {
         // Any process may use the job type.
         Of::RetryBackoff(_) => named(R::ProcessDefinition, P::ModifyProcessInstance, IdSet::WILDCARD),
         Of::Deployment(_) => named(R::Resource, P::Create, IdSet::WILDCARD),
-        Of::ResourceDeletion(it) => on(Object::Resource(Key(it.resource_key)), P::Delete),
+        Of::ResourceDeletion(it) => match &it.resource_id {
+            None => on(Object::Resource(Key(it.resource_key)), P::Delete),
+            Some(id) if it.is_decision() => named(R::Resource, P::DeleteDrd, id),
+            Some(id) => named(R::Resource, P::DeleteProcess, id),
+        },
         Of::Message(it) if intent == MessageIntent::Publish.into() => {
             named(R::Message, P::Create, &it.name)
         }
@@ -116,7 +120,7 @@ pub(super) fn of(command: &Command) -> Rule<'_> {
         }
         Of::ConditionalEvaluation(_) => Rule(Scope::Named, Need::AnyStart),
         Of::DecisionEvaluation(it) => decision(it),
-        Of::Expression(it) => expression(it),
+        Of::Expression(it) => expression(command, it),
         Of::ClusterVariable(it) => cluster_variable(command, it),
         Of::GlobalListener(it) => global_listener(intent, it),
         Of::BatchOperationCreation(it) => Rule(Scope::Cluster, Need::BatchCreation(it)),
@@ -197,9 +201,13 @@ fn decision(evaluation: &values::DecisionEvaluation) -> Rule<'_> {
     }
 }
 
-fn expression(expression: &values::Expression) -> Rule<'static> {
+fn expression(command: &Command, expression: &values::Expression) -> Rule<'static> {
     match expression.scope_key {
         0 => named(R::Expression, P::Evaluate, IdSet::WILDCARD),
+        key if !command.tenant.is_default() => Rule(
+            Scope::NamedWith(Object::ElementInstance(Key(key))),
+            Need::ScopedEvaluation,
+        ),
         key => Rule(
             Scope::Of(Object::ElementInstance(Key(key))),
             Need::ScopedEvaluation,

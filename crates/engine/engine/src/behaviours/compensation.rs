@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use skep_bpmn::model::{ElementIndex, ElementKind, EndEvent, ThrowEvent, Trigger};
 use skep_protocol::{
-    Command, CompensationSubscriptionIntent as Intent, Key, ProcessInstanceBatchIntent,
+    Command, CompensationSubscriptionIntent as Intent, Feature, Key, ProcessInstanceBatchIntent,
     ProcessInstanceIntent, values,
 };
 
@@ -67,6 +67,7 @@ fn subscribe(
         compensation_handler_id,
         compensation_handler_instance_key: Key::NONE.0,
         variables,
+        enclosing: None,
     };
     let key = p.next_key()?;
     subscriptions::insert(p.txn, key, &subscription);
@@ -291,6 +292,7 @@ fn begin_next(p: &mut Processing, thrower: &ElementInstance) -> Result<bool> {
         .element_by_id(&next.subscription.compensation_handler_id)
         .expect("a handler is an element of its process")
         .index;
+    next.subscription.enclosing = trigger_scopes(p, thrower, &next.path)?;
     let key = p.next_key()?;
     next.subscription.throw_event_id = thrower.element().id.to_string();
     next.subscription.throw_event_instance_key = thrower.key.0;
@@ -310,6 +312,71 @@ fn begin_next(p: &mut Processing, thrower: &ElementInstance) -> Result<bool> {
     let step = elements::activate(p, &instance);
     incidents::raise_if_stopped(p, &instance, step)?;
     Ok(true)
+}
+
+/// Triggers the subscriptions of the completed scopes around an activity, each once. Returns the
+/// innermost.
+fn trigger_scopes(
+    p: &mut Processing,
+    thrower: &ElementInstance,
+    path: &[Key],
+) -> Result<Option<i64>> {
+    if !p.supports(Feature::FullerRecords) {
+        return Ok(None);
+    }
+    let mut enclosing = Some(0);
+    for (depth, &key) in path.iter().enumerate() {
+        // A scope that is cached has started a handler, and its variables can be large.
+        if p.remembered
+            .compensated_scopes
+            .get(depth)
+            .is_none_or(|it| it.0 != key)
+            && let mut scope @ values::CompensationSubscription {
+                enclosing: None, ..
+            } = existing(p, key)?
+        {
+            scope.enclosing = enclosing;
+            subscriptions::update(p.txn, key, &scope);
+            scope.variables.clear();
+            scope.throw_event_id = thrower.element().id.to_string();
+            scope.throw_event_instance_key = thrower.key.0;
+            p.event(key, Intent::Triggered, scope);
+        }
+        enclosing = Some(key.0);
+    }
+    Ok(enclosing)
+}
+
+/// Completes the subscriptions of the scopes in which a handler was the last.
+fn complete_scopes(
+    p: &mut Processing,
+    mut key: Key,
+    handler: &values::CompensationSubscription,
+) -> Result<()> {
+    let (mut enclosing, mut inner) = (
+        handler.enclosing,
+        Key(handler.compensable_activity_scope_key),
+    );
+    while let Some(outer @ 1..) = enclosing
+// Usually a later one exists, which is found without passing the deleted ones.
+&& subscriptions::page(p.txn, inner, key, 1)?.is_empty()
+&& !subscriptions::is_any_in(p.txn, inner)?
+&& let Some(mut scope) = subscriptions::get(p.txn, Key(outer))?
+&& scope.compensable_activity_instance_key == inner.0
+    {
+        p.remembered.forget_compensation_cursors(inner);
+        (key, enclosing, inner) = (
+            Key(outer),
+            scope.enclosing,
+            Key(scope.compensable_activity_scope_key),
+        );
+        subscriptions::delete(p.txn, key, &scope);
+        scope.variables.clear();
+        scope.throw_event_id.clone_from(&handler.throw_event_id);
+        scope.throw_event_instance_key = handler.throw_event_instance_key;
+        p.event(key, Intent::Completed, scope);
+    }
+    Ok(())
 }
 
 /// Activates and completes the boundary event of the compensated activity.
@@ -351,6 +418,7 @@ pub(crate) fn handler_ended(p: &mut Processing, handler: &ElementInstance) -> Re
     };
     subscriptions::delete(p.txn, key, &subscription);
     p.event(key, Intent::Completed, subscription.clone());
+    complete_scopes(p, key, &subscription)?;
     let Some(thrower) = p.instance(Key(subscription.throw_event_instance_key))? else {
         return Ok(());
     };

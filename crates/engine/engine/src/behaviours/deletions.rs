@@ -67,7 +67,10 @@ pub(crate) fn find(p: &Processing, key: Key) -> Result<Option<Deletable>> {
 
 /// Whether this is a process that will be gone when its last instance has ended.
 pub(crate) fn is_draining(p: &Processing, key: Key) -> Result<bool> {
-    Ok(processes::get(p.txn, key)?.is_some_and(|process| process.is_deleting))
+    Ok(
+        processes::get(p.txn, key)?.is_some_and(|process| process.is_deleting)
+            || draining_processes::contains(p.txn, key)?,
+    )
 }
 
 /// The rejection of a further instance for such a process.
@@ -125,7 +128,7 @@ fn delete_process(
     deployments::close_starts_of(p, key)?;
     p.definitions.forget(key);
     match processes::latest(p.txn, &p.tenant, &process.bpmn_process_id)? {
-        Some(latest) if was_latest => deployments::open_starts_of(p, latest.key())?,
+        Some(latest) if was_latest => deployments::open_starts_of(p, latest.key(), key)?,
         Some(_) => {}
         None => start_timer_progress::clear(p.txn, &p.tenant, &process.bpmn_process_id)?,
     }

@@ -215,20 +215,21 @@ fn keep_plain_resource(
 /// Opens the start events of new processes.
 pub(crate) fn open_starts(p: &mut Processing, new: &values::Deployment) -> Result<()> {
     for process in &new.processes {
-        if let Some(before) =
-            processes::version_below(p.txn, &p.tenant, &process.bpmn_process_id, process.version)?
-        {
-            timer_starts::keep_progress(p, before.key())?;
+        let before =
+            processes::version_below(p.txn, &p.tenant, &process.bpmn_process_id, process.version)?;
+        let replaced = before.map_or(Key::NONE, |it| it.key());
+        if replaced.is_some() {
+            timer_starts::keep_progress(p, replaced)?;
         }
-        open_starts_of(p, Key(process.process_definition_key))?;
+        open_starts_of(p, Key(process.process_definition_key), replaced)?;
     }
     Ok(())
 }
 
 /// Opens the start events of a process definition, and closes those of the previous version.
-pub(crate) fn open_starts_of(p: &mut Processing, definition: Key) -> Result<()> {
+pub(crate) fn open_starts_of(p: &mut Processing, definition: Key, replaced: Key) -> Result<()> {
     message_starts::definition_deployed(p, definition)?;
-    timer_starts::definition_deployed(p, definition)?;
+    timer_starts::definition_deployed(p, definition, replaced)?;
     signals::definition_deployed(p, definition)?;
     condition_starts::definition_deployed(p, definition)
 }

@@ -16,6 +16,7 @@ use skep_state::{Read, StateError};
 use crate::behaviours::host_names::{HostNames, Secrets};
 use crate::behaviours::incidents::{Failure, Step, Stop};
 use crate::behaviours::variables;
+use crate::context::Context;
 use crate::json::Document;
 use crate::parsed_variables::ParsedVariables;
 use crate::processing::Processing;
@@ -45,6 +46,14 @@ impl Visible<'_> {
             }
         }
         Ok(None)
+    }
+
+    fn evaluate(self, expression: &Expression, environment: &Environment) -> Step<Evaluation> {
+        let evaluated = expression.evaluate(&self, environment);
+        if let Some(stop) = self.failed.into_inner() {
+            return Err(stop);
+        }
+        evaluated.map_err(|error| Failure::extract_value(error.to_string()))
     }
 
     /// Keeps the first failure, with which the evaluation ends.
@@ -170,24 +179,13 @@ pub(crate) fn evaluate_with(
     expression: &Expression,
     locals: &Locals,
 ) -> Step<Evaluation> {
-    evaluate_as(p, scope, expression, locals, Secrets::Unknown)
-}
-
-/// The same for an expression that may name secrets.
-pub(crate) fn evaluate_as(
-    p: &mut Processing,
-    scope: Key,
-    expression: &Expression,
-    locals: &Locals,
-    secrets: Secrets,
-) -> Step<Evaluation> {
     let scopes = if expression.is_constant() {
         Default::default()
     } else {
         variables::scopes(p, scope)?
     };
     let host = match expression.variables().iter().any(|name| **name == *HOST) {
-        true => Some(HostNames::of(p, scope, secrets)?),
+        true => Some(HostNames::of(p, scope, Secrets::Unknown)?),
         false => None,
     };
     let environment = p.next_environment();
@@ -200,11 +198,29 @@ pub(crate) fn evaluate_as(
         failed: RefCell::new(None),
         steps: Cell::from_mut(&mut p.expression_steps),
     };
-    let evaluated = expression.evaluate(&visible, &environment);
-    if let Some(stop) = visible.failed.into_inner() {
-        return Err(stop);
-    }
-    evaluated.map_err(|error| Failure::extract_value(error.to_string()))
+    visible.evaluate(expression, &environment)
+}
+
+/// Evaluates the expression of a process's start event, which sees only cluster variables.
+pub(crate) fn evaluate_without_instance(
+    p: &Processing,
+    expression: &Expression,
+    time: i64,
+) -> Step<Evaluation> {
+    let mut parsed = ParsedVariables::default();
+    let visible = Visible {
+        state: &*p.txn,
+        scopes: &[],
+        locals: &[],
+        host: Some(HostNames::without_instance(&p.tenant)),
+        parsed: RefCell::new(&mut parsed),
+        failed: RefCell::new(None),
+        steps: &Cell::new(0),
+    };
+    visible.evaluate(
+        expression,
+        &p.config.environment(&Context { time, ..p.context }),
+    )
 }
 
 /// The incident for a value of the wrong type.

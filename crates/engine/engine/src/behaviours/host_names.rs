@@ -52,6 +52,16 @@ impl HostNames {
         })
     }
 
+    /// Those of a process's start event.
+    pub fn without_instance(tenant: &Tenant) -> HostNames {
+        HostNames {
+            tenant: tenant.clone(),
+            process_instance: Key::NONE,
+            business_id: String::new(),
+            secrets: Secrets::Unknown,
+        }
+    }
+
     /// The value at the beginning of a path, and how many names lead to it.
     pub fn value(&self, state: &dyn Read, path: &[Arc<str>]) -> Step<Option<(Value, usize)>> {
         let name = |at: usize| path.get(at).map(|name| &**name);

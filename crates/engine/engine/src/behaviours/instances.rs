@@ -6,7 +6,10 @@ use std::sync::Arc;
 
 use skep_bpmn::model::{ElementIndex, Process};
 use skep_protocol::trace::TraceContext;
-use skep_protocol::{Command, Key, ProcessInstanceBatchIntent, ProcessInstanceIntent, values};
+use skep_protocol::{
+    Command, Feature, Key, ProcessInstanceBatchIntent, ProcessInstanceCreationIntent,
+    ProcessInstanceIntent, values,
+};
 
 use crate::behaviours::incidents::Step;
 use crate::behaviours::{ad_hoc, business_ids, events, lifecycle, variables};
@@ -78,7 +81,20 @@ pub(crate) fn create_given(
         Start::NoneEvent(variables) => traces::in_document(variables),
         Start::Event(_, variables) => traces::in_text(variables),
     })?;
-    begin(p, instance, start)
+    let is_recorded = matches!(start, Start::Event(..)) && p.supports(Feature::FullerRecords);
+    let created = is_recorded.then(|| values::ProcessInstanceCreation {
+        bpmn_process_id: process.id.to_string(),
+        version: process.version,
+        process_definition_key: process.key.0,
+        process_instance_key: instance.key.0,
+        business_id: instance.business_id(),
+        ..Default::default()
+    });
+    let key = begin(p, instance, start)?;
+    if let Some(created) = created {
+        p.event(key, ProcessInstanceCreationIntent::Created, created);
+    }
+    Ok(key)
 }
 
 /// Creates a process instance that a client wants to start at the given elements. Fails if a scope

@@ -145,6 +145,7 @@ pub(crate) fn create(
         state: JobState::Activatable.into(),
         job,
         is_skipped: false,
+        is_first_lease: false,
     };
     jobs::create(p.txn, key, &stored);
     p.instances

@@ -304,6 +304,9 @@ pub(crate) fn terminating(p: &mut Processing, instance: &ElementInstance) -> Res
         ProcessInstanceIntent::ElementTerminating,
     );
     suspension::instance_ends(p, instance)?;
+    if instance.is_process() {
+        compensation::forget(p, instance)?;
+    }
     jobs::cancel_of(p, instance)?;
     let has_listeners = task_listeners::cancel(p, instance)?;
     subscriptions::close(p, instance)?;
@@ -348,11 +351,12 @@ pub(crate) fn schedule_termination_of_children(
 }
 
 /// Terminates the next children of a scope, and schedules the rest.
+/// Returns whether they are the last.
 pub(crate) fn terminate_next_children(
     p: &mut Processing,
     scope: &ElementInstance,
     after: Key,
-) -> Result<()> {
+) -> Result<bool> {
     p.instances.flush(p.txn);
     let count = limits::TERMINATING_CHILDREN_MAX;
     let children = element_instances::children(p.txn, scope.key, after, count + 1)?;
@@ -363,8 +367,8 @@ pub(crate) fn terminate_next_children(
         }
     }
     match children.get(count) {
-        Some(_) => schedule_termination_of_children(p, scope, children[count - 1]),
-        None => Ok(()),
+        Some(_) => schedule_termination_of_children(p, scope, children[count - 1]).map(|()| false),
+        None => Ok(true),
     }
 }
 

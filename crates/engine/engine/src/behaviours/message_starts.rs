@@ -15,7 +15,7 @@ use std::sync::Arc;
 use skep_bpmn::model::{self, Trigger};
 use skep_feel::Environment;
 use skep_protocol::{
-    Key, MessageStartEventSubscriptionIntent as Intent,
+    Feature, Key, MessageStartEventSubscriptionIntent as Intent,
     MessageStartProcessInstanceRequestIntent as RequestIntent, PartitionId, values,
 };
 
@@ -103,6 +103,7 @@ fn subscription(
         correlation_key: String::new(),
         message_key: Key::NONE.0,
         variables: String::new(),
+        business_id: None,
     }
 }
 
@@ -197,6 +198,8 @@ fn start_here(
         .clone_from(&message.correlation_key);
     subscription.message_key = message_key.0;
     subscription.variables.clone_from(&message.variables);
+    subscription.business_id = Some(message.business_id.clone())
+        .filter(|id| !id.is_empty() && p.supports(Feature::FullerRecords));
     p.event(key, Intent::Correlated, subscription);
     Ok(instance)
 }

@@ -26,8 +26,8 @@
 //!   the message, it stays busy: the element is about to end, and will close it.
 
 use skep_protocol::{
-    Command, Key, MessageBatchIntent, MessageSubscriptionIntent, PartitionId,
-    ProcessMessageSubscriptionIntent, routing, values,
+    Command, Feature, Key, MessageBatchIntent, MessageSubscriptionIntent, PartitionId,
+    ProcessMessageSubscriptionIntent, Record, RecordValue, routing, values,
 };
 use skep_state::Read;
 
@@ -81,13 +81,36 @@ pub(crate) fn begin(
         routing::message_partition(&subscription.correlation_key, p.config.message_partitions);
     subscription.subscription_partition = target.0;
     subscriptions::set(p.txn, key, &subscription);
-    let create = to_message_side(key, &subscription, MessageSubscriptionIntent::Create);
+    let mut create = to_message_side(key, &subscription, MessageSubscriptionIntent::Create);
     p.event(
         key,
         ProcessMessageSubscriptionIntent::Creating,
         subscription,
     );
+    name_element(p, &mut create);
     channel::send(p, target, create)
+}
+
+/// Adds the catch element of the event that was just written to a command for the message's side.
+fn name_element(p: &Processing, command: &mut Command) {
+    if p.supports(Feature::FullerRecords)
+        && let Some(Record {
+            hierarchy,
+            value: RecordValue::ProcessMessageSubscription(own),
+            ..
+        }) = p.outcome.records.last()
+        && let RecordValue::MessageSubscription(other) = &mut command.value
+    {
+        other.element = Some(Box::new(values::CatchElement {
+            id: own.element_id.clone(),
+            element_type: hierarchy.element_type,
+            process_definition_key: hierarchy
+                .details
+                .as_ref()
+                .map_or(0, |it| it.process_definition_key),
+            root_key: hierarchy.root_key,
+        }));
+    }
 }
 
 /// Closes an element instance's subscriptions for the selected catch elements.
@@ -132,6 +155,7 @@ pub(crate) fn migrate(
     let mut migrate = to_message_side(key, &subscription, MessageSubscriptionIntent::Migrate);
     let intent = ProcessMessageSubscriptionIntent::Migrated;
     p.event(key, intent, subscription);
+    name_element(p, &mut migrate);
     if target == p.config.partition {
         return channel::send(p, target, migrate);
     }
@@ -162,6 +186,7 @@ pub(crate) fn to_message_side(
         process_subscription_key: key.0,
         is_awaited: subscription.is_awaited,
         business_id: subscription.business_id.clone(),
+        element: None,
     };
     Command::new(Key::NONE, intent, value)
 }

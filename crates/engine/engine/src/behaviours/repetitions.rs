@@ -108,8 +108,8 @@ pub(crate) fn schedule(p: &mut Processing, body: &ElementInstance) -> Result<()>
     Ok(())
 }
 
-/// Starts the next repetitions of a body.
-pub(crate) fn begin_next(p: &mut Processing, body: &ElementInstance) -> Result<()> {
+/// Starts the next repetitions of a body. Returns whether they were the last parallel ones.
+pub(crate) fn begin_next(p: &mut Processing, body: &ElementInstance) -> Result<bool> {
     p.instances.change(body.key, |body| body.tokens -= 1);
     let Next { count, items } = next(p, body)?;
     let mut items = items.into_iter();
@@ -128,8 +128,9 @@ pub(crate) fn begin_next(p: &mut Processing, body: &ElementInstance) -> Result<(
     let body = p.existing_instance(body.key)?;
     if !model(&body).sequential && body.repetition.counter < body.repetition.total {
         schedule(p, &body)?;
+        return Ok(false);
     }
-    Ok(())
+    Ok(!model(&body).sequential)
 }
 
 /// The next repetitions to start.

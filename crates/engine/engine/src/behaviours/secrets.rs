@@ -8,6 +8,9 @@ use skep_bpmn::model::{OutsideValue, pointer, secrets_in};
 use skep_feel::Value;
 use skep_protocol::values::{ClusterVariableKind, SecretPlace};
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use crate::behaviours::host_names;
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
@@ -28,6 +31,8 @@ pub(crate) fn of_job(p: &Processing, instance: &ElementInstance) -> Result<Vec<S
             _ => {}
         }
     }
+    let mut seen = BTreeSet::new();
+    found.retain(|it| seen.insert((it.name.clone(), it.path.clone())));
     Ok(found)
 }
 
@@ -58,6 +63,29 @@ fn of_variable(
         }
     }
     Ok(())
+}
+
+/// The secrets that an evaluation has reached by these paths below `camunda`, each once.
+pub(crate) fn on_paths(p: &Processing, paths: &[Vec<Arc<str>>]) -> Result<Vec<String>> {
+    let mut found = Vec::new();
+    for path in paths {
+        match path.iter().map(|name| &**name).collect::<Vec<_>>()[..] {
+            ["secrets", name] => found.push(name.to_owned()),
+            ["vars", level, name] => {
+                let variable = host_names::find(&*p.txn, &p.tenant, level, name)?;
+                found.extend(
+                    variable
+                        .into_iter()
+                        .flat_map(|it| it.secret_references)
+                        .map(|it| it.name),
+                );
+            }
+            _ => {}
+        }
+    }
+    let mut seen = BTreeSet::new();
+    found.retain(|name| seen.insert(name.clone()));
+    Ok(found)
 }
 
 /// References in the texts of a value, each with its place.

@@ -1,4 +1,4 @@
-//! Instances that a message starts on another partition, if business ids are unique.
+//! Instances that a message starts on the partition of its business id.
 //!
 //! The partition of a business id knows which instances have it, so it starts them. The message is
 //! on the partition of its correlation key, which knows whether the key is occupied. The two may
@@ -20,7 +20,7 @@
 //! This file has what is sent. What it causes is in [`super::message_starts`].
 
 use skep_protocol::{
-    Command, Intent, Key, MessageStartCorrelationKeyLockReleaseIntent as ReleaseIntent,
+    Command, Feature, Intent, Key, MessageStartCorrelationKeyLockReleaseIntent as ReleaseIntent,
     MessageStartProcessInstanceRequestIntent as RequestIntent, PartitionId, RecordValue, routing,
     values,
 };
@@ -30,7 +30,9 @@ use crate::processing::{Processing, Result};
 
 /// The partition that starts instances with a business id, if it is another one.
 pub(crate) fn partition_of(p: &Processing, business_id: &str) -> Option<PartitionId> {
-    if business_id.is_empty() || !p.config.has_unique_business_ids {
+    // Uniqueness can be enabled later, and must then find the running instances.
+    let is_routed = p.config.has_unique_business_ids || p.supports(Feature::RoutedBusinessIds);
+    if business_id.is_empty() || !is_routed {
         return None;
     }
     let partition = routing::message_partition(business_id, p.config.message_partitions);

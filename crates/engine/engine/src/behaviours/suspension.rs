@@ -14,8 +14,8 @@
 //!   command. None of its steps goes on between them.
 
 use skep_protocol::{
-    BufferedCommandIntent, Command, Intent, JobIntent, Key, ProcessInstanceBatchIntent,
-    ProcessInstanceIntent, RecordValue, Rejection, UserTaskIntent, values,
+    BufferedCommandIntent, Command, Feature, Intent, JobIntent, Key, ProcessInstanceBatchIntent,
+    ProcessInstanceIntent, RecordValue, Rejection, TimerIntent, UserTaskIntent, values,
 };
 
 use crate::behaviours::banned::process_instance_of;
@@ -63,6 +63,7 @@ pub(crate) fn holds(p: &mut Processing, command: &Command) -> Result<bool> {
         // Otherwise it would be due all the time.
         timers::forget_due_date(p.txn, command.key, timer);
     }
+    record_timer(p, command, TimerIntent::Suspended)?;
     let key = p.next_key()?;
     p.event(
         key,
@@ -70,6 +71,17 @@ pub(crate) fn holds(p: &mut Processing, command: &Command) -> Result<bool> {
         written(instance, command),
     );
     Ok(true)
+}
+
+/// Writes an event of the timer that a command triggers, if it does.
+fn record_timer(p: &mut Processing, command: &Command, intent: TimerIntent) -> Result<()> {
+    if let RecordValue::Timer(timer) = &command.value
+        && p.supports(Feature::FullerRecords)
+        && let Some(timer) = timers::get(p.txn, timers::owner(timer), command.key)?
+    {
+        p.event(command.key, intent, timer);
+    }
+    Ok(())
 }
 
 fn written(process_instance: Key, command: &Command) -> values::BufferedCommand {
@@ -346,6 +358,7 @@ pub(crate) fn drain_next(p: &mut Processing, instance: Key) -> Result<()> {
                 BufferedCommandIntent::Drained,
                 written(instance, &command),
             );
+            record_timer(p, &command, TimerIntent::Resumed)?;
             p.follow_up(command);
         }
     }

@@ -10,60 +10,42 @@
 use std::collections::BTreeMap;
 
 use skep_bpmn::model::{self, Trigger};
-use skep_feel::Environment;
 use skep_protocol::{
     Feature, Key, RecordValue, TimerIntent, routing::DEPLOYMENT_PARTITION, values,
 };
 
-use crate::behaviours::banned;
 use crate::behaviours::instances::{self, Start};
-use crate::behaviours::timers::{self, Schedule};
+use crate::behaviours::{banned, timers};
+use crate::definitions::Definition;
 use crate::processing::{Processing, Result};
 use crate::tables;
 use crate::tables::processes;
 use crate::tables::start_timer_progress::{self as progress, Times};
 
-/// The timer start events of a process, each with its first due date, or the reason why it has
-/// none.
-pub(crate) fn schedules<'a>(
-    process: &'a model::Process,
-    now: i64,
-    environment: &Environment,
-) -> Vec<(
-    &'a model::Element,
-    std::result::Result<Option<Schedule>, String>,
-)> {
+/// The timer start events of a process.
+pub(crate) fn of(
+    process: &model::Process,
+) -> impl Iterator<Item = (&model::Element, &model::Timer)> {
     let starts = process.scope().start_events.iter();
     starts
         .map(|&index| process.element(index))
         .filter_map(|start| match start.trigger() {
-            Some(Trigger::Timer(timer)) => Some((
-                start,
-                timers::schedule_without_instance(timer, now, environment),
-            )),
+            Some(Trigger::Timer(timer)) => Some((start, timer)),
             _ => None,
         })
-        .collect()
 }
 
 /// The start events whose times do not depend on the deployment.
-fn anchored<'a>(p: &Processing, process: &'a model::Process) -> BTreeMap<&'a str, Times> {
+fn anchored<'a>(p: &Processing, process: &'a model::Process) -> Result<BTreeMap<&'a str, Times>> {
     let (mut found, mut counts) = (BTreeMap::new(), BTreeMap::new());
-    if !p.supports(Feature::StartTimerProgress) {
-        return found;
-    }
-    let environment = p.config.environment(&p.context);
-    for &start in &process.scope().start_events {
-        let start = process.element(start);
-        if let Some(Trigger::Timer(timer)) = start.trigger()
-            && let Some(anchor) = timers::anchor(timer, p.now(), &environment)
-        {
+    for (start, timer) in of(process).filter(|_| p.supports(Feature::StartTimerProgress)) {
+        if let Some(anchor) = timers::anchor(p, timer)? {
             let number = counts.entry(anchor).or_insert(0);
             found.insert(&*start.id, (anchor, *number));
             *number += 1;
         }
     }
-    found
+    Ok(found)
 }
 
 /// Stores the progress of the version that was the latest until now.
@@ -78,7 +60,7 @@ pub(crate) fn keep_progress(p: &mut Processing, definition: Key) -> Result<()> {
     let mut pending: BTreeMap<_, _> = pending
         .map(|(_, it)| (it.target_element_id.clone(), it))
         .collect();
-    for (id, times) in anchored(p, &process) {
+    for (id, times) in anchored(p, &process)? {
         let timer = pending.remove(id).unwrap_or_default();
         progress::put(p.txn, &p.tenant, &process.id, times, &timer);
     }
@@ -94,8 +76,53 @@ fn report(p: &mut Processing, process: &str, start: &str, reason: &str) -> Resul
     banned::write_error(p, Key::NONE, p.source, &message)
 }
 
+/// Where a start event continues; `None` if it begins.
+fn earlier_progress(
+    p: &mut Processing,
+    definition: &Definition,
+    start: &model::Element,
+    times: Times,
+    replaced: Key,
+) -> Result<Option<values::Timer>> {
+    let stored = progress::get(p.txn, &p.tenant, &definition.id, times)?;
+    let Some(Trigger::Timer(model)) = start.trigger() else {
+        return Ok(stored);
+    };
+    let (now, zone) = (p.now(), &p.config.time_zone);
+    let cycle = timers::cycle_without_instance(p, model)?;
+    if let Some(mut timer) = stored {
+        // Another version had its own schedule when this run was due.
+        if timer.process_definition_key != replaced.0
+            && timer.due_date <= now
+            && let Some((_, next)) = cycle.and_then(|it| it.position(now, zone))
+        {
+            (timer.due_date, timer.planned_date) = (next, None);
+        }
+        return Ok(Some(timer));
+    }
+    let is_reinstated = replaced > definition.key;
+    if !is_reinstated || times.0[0] > now {
+        return Ok(None);
+    }
+    // Up to 0.2.0, a superseded version kept no progress.
+    let mut timer = values::Timer::default();
+    if let Some(cycle) = cycle {
+        if let Some(rest) = timers::estimate_rest(&cycle, now, zone) {
+            (timer.due_date, timer.repetitions) = (rest.due_date, rest.repetitions);
+        }
+    } else {
+        let reason = "Its date has passed, and it is unknown whether it has fired.";
+        report(p, &definition.id, &start.id, reason)?;
+    }
+    Ok(Some(timer))
+}
+
 /// Creates the timers of a new latest version, and cancels those of the previous one.
-pub(crate) fn definition_deployed(p: &mut Processing, definition: Key) -> Result<()> {
+pub(crate) fn definition_deployed(
+    p: &mut Processing,
+    definition: Key,
+    replaced: Key,
+) -> Result<()> {
     if p.config.partition != DEPLOYMENT_PARTITION {
         return Ok(());
     }
@@ -107,11 +134,10 @@ pub(crate) fn definition_deployed(p: &mut Processing, definition: Key) -> Result
     {
         timers::cancel_where(p, before.key(), &|_| true)?;
     }
-    let environment = p.config.environment(&p.context);
-    let anchored = anchored(p, &definition);
-    for (start, schedule) in schedules(&definition, p.now(), &environment) {
+    let anchored = anchored(p, &definition)?;
+    for (start, model) in of(&definition) {
         let earlier = match anchored.get(&*start.id) {
-            Some(&times) => progress::get(p.txn, &p.tenant, &definition.id, times)?,
+            Some(&times) => earlier_progress(p, &definition, start, times, replaced)?,
             None => None,
         };
         let timer = values::Timer {
@@ -121,7 +147,7 @@ pub(crate) fn definition_deployed(p: &mut Processing, definition: Key) -> Result
             target_element_id: start.id.to_string(),
             ..earlier.clone().unwrap_or_default()
         };
-        match (earlier, schedule) {
+        match (earlier, timers::schedule_without_instance(p, model)?) {
             (Some(earlier), _) if earlier.repetitions != 0 => timers::insert(p, timer)?,
             (Some(_), _) | (None, Ok(None)) => {}
             (None, Ok(Some(schedule))) => timers::set(p, timer, schedule)?,
@@ -144,11 +170,10 @@ pub(crate) fn trigger(p: &mut Processing, key: Key, timer: &values::Timer) -> Re
         .expect("a start event is an element of its definition");
     let triggered = p.outcome.records.len();
     p.event(key, TimerIntent::Triggered, timer.clone());
-    if let Some(Trigger::Timer(model)) = start.trigger() {
-        let environment = p.config.environment(&p.context);
-        if let Some(reason) = timers::create_next_without_instance(p, model, timer, &environment)? {
-            report(p, &definition.id, &start.id, &reason)?;
-        }
+    if let Some(Trigger::Timer(model)) = start.trigger()
+        && let Some(reason) = timers::create_next_without_instance(p, model, timer)?
+    {
+        report(p, &definition.id, &start.id, &reason)?;
     }
     let instance = instances::create(p, &definition, Start::Event(start.index, ""))?;
     // The record precedes those of the instance, which only now has its key.

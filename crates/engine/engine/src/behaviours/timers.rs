@@ -2,10 +2,10 @@
 
 use skep_bpmn::model::{Timer as TimerModel, TimerSource, Trigger};
 use skep_bpmn::timer::{Cycle, Date, Duration, TimeZone, TimerError};
-use skep_feel::{Environment, Expression, NoVariables, Value, Zone};
+use skep_feel::{Expression, Value, Zone};
 use skep_protocol::{Feature, Key, TimerIntent, values};
 
-use crate::behaviours::incidents::Step;
+use crate::behaviours::incidents::{Step, Stop};
 use crate::behaviours::{expressions, subscriptions};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
@@ -52,42 +52,49 @@ fn evaluate<T>(
 
 /// The first due date of a timer that is evaluated without an instance; `None` if it is never due.
 pub(crate) fn schedule_without_instance(
+    p: &Processing,
     timer: &TimerModel,
-    now: i64,
-    environment: &Environment,
-) -> std::result::Result<Option<Schedule>, String> {
-    let value = value_without_instance(timer, environment)?;
-    schedule_from(timer, value.as_ref(), now, environment.now.time_zone())
+) -> Result<Times<Option<Schedule>>> {
+    let value = value_without_instance(p, timer, p.now())?;
+    Ok(value.and_then(|value| schedule_from(timer, value.as_ref(), p.now(), &p.config.time_zone)))
 }
 
 /// What identifies a timer whose times do not depend on when its process is deployed.
-pub(crate) fn anchor(timer: &TimerModel, now: i64, environment: &Environment) -> Option<[i64; 5]> {
-    let value = value_without_instance(timer, environment).ok()?;
-    let anchor = match timer {
-        TimerModel::Duration(_) => return None,
-        TimerModel::Date(source) => [
-            date(source, value.as_ref(), environment.now.time_zone()).ok()?,
-            1,
-            0,
-            0,
-            0,
-        ],
-        TimerModel::Cycle(source) => cycle(source, value.as_ref()).ok()?.anchor()?,
-    };
-    // An expression such as `now() + duration("PT1H")` means another time in each version.
-    (value.is_none() || anchor[0] < now).then_some(anchor)
+pub(crate) fn anchor(p: &Processing, timer: &TimerModel) -> Result<Option<[i64; 5]>> {
+    // The second evaluation tells a time that happens to be the present from `now()`.
+    for now in [p.now(), p.now() + 1] {
+        let Ok(value) = value_without_instance(p, timer, now)? else {
+            break;
+        };
+        let anchor = match timer {
+            TimerModel::Duration(_) => None,
+            TimerModel::Date(source) => date(source, value.as_ref(), &p.config.time_zone)
+                .ok()
+                .map(|date| [date, 1, 0, 0, 0]),
+            TimerModel::Cycle(source) => cycle(source, value.as_ref())
+                .ok()
+                .and_then(|it| it.anchor()),
+        };
+        // An expression such as `now() + duration("PT1H")` means another time in each version.
+        if anchor.is_none_or(|[start, ..]| value.is_none() || start < now) {
+            return Ok(anchor);
+        }
+    }
+    Ok(None)
 }
 
 fn value_without_instance(
+    p: &Processing,
     timer: &TimerModel,
-    environment: &Environment,
-) -> std::result::Result<Option<Value>, String> {
-    let Some(expression) = expression(timer) else {
-        return Ok(None);
-    };
-    match expression.evaluate(&NoVariables, environment) {
-        Ok(evaluation) => Ok(Some(evaluation.value)),
-        Err(error) => Err(error.to_string()),
+    now: i64,
+) -> Result<Times<Option<Value>>> {
+    match expression(timer)
+        .map(|it| expressions::evaluate_without_instance(p, it, now))
+        .transpose()
+    {
+        Ok(evaluation) => Ok(Ok(evaluation.map(|it| it.value))),
+        Err(Stop::Incident(failure)) => Ok(Err(failure.message)),
+        Err(Stop::State(error)) => Err(error),
     }
 }
 
@@ -333,12 +340,51 @@ pub(crate) fn resume_cycles(
     if !stalled.is_empty() || owner.interrupted_by.is_some() {
         return Ok(());
     }
-    // Up to 0.2.0, a failed cycle kept no timer. It can only begin again.
-    subscriptions::open_where(p, owner, &|event| {
-        matches!(event.trigger(), Some(Trigger::Timer(TimerModel::Cycle(TimerSource::Expression(failed))))
-            if message.contains(&format!("'{}'", failed.source())))
+    // Up to 0.2.0, a failed cycle kept no timer.
+    for event in subscriptions::events(owner) {
+        if let Some(Trigger::Timer(model @ TimerModel::Cycle(source))) = event.trigger()
+            && expression(model).is_some_and(|it| message.contains(&format!("'{}'", it.source())))
             && all.iter().all(|(_, it)| *it.target_element_id != *event.id)
+        {
+            let cycle = evaluate(p, owner.key, model, |value| cycle(source, value))?;
+            if let Some(rest) = estimate_rest(&cycle, p.now(), &p.config.time_zone) {
+                create(p, owner, &event.id, rest)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The rest of a cycle that has fired, but whose progress is unknown. With a start date, these are
+/// its future times.
+pub(crate) fn estimate_rest(cycle: &Cycle, now: i64, zone: &TimeZone) -> Option<Schedule> {
+    let (passed, due_date) = cycle.position(now, zone).or_else(|| {
+        Some((
+            i64::from(cycle.anchor().is_none()),
+            cycle.first_due(now, zone)?,
+        ))
+    })?;
+    let repetitions = match cycle.repetitions() {
+        Cycle::INFINITE => Cycle::INFINITE,
+        all => i32::try_from(i64::from(all) - passed)
+            .ok()
+            .filter(|left| *left > 0)?,
+    };
+    Some(Schedule {
+        due_date,
+        repetitions,
+        missed_start: None,
     })
+}
+
+/// The cycle of a start event, if it has a valid one.
+pub(crate) fn cycle_without_instance(p: &Processing, timer: &TimerModel) -> Result<Option<Cycle>> {
+    let TimerModel::Cycle(source) = timer else {
+        return Ok(None);
+    };
+    Ok(value_without_instance(p, timer, p.now())?
+        .and_then(|value| cycle(source, value.as_ref()))
+        .ok())
 }
 
 /// Creates the next timer of a start event after one was due, if it repeats. Returns why it stalls.
@@ -346,13 +392,12 @@ pub(crate) fn create_next_without_instance(
     p: &mut Processing,
     model: &TimerModel,
     timer: &values::Timer,
-    environment: &Environment,
 ) -> Result<Option<String>> {
     let (TimerModel::Cycle(source), Some(rest)) = (model, remainder(timer)) else {
         return Ok(None);
     };
     let cycle =
-        value_without_instance(model, environment).and_then(|value| cycle(source, value.as_ref()));
+        value_without_instance(p, model, p.now())?.and_then(|value| cycle(source, value.as_ref()));
     set_next(p, cycle.as_ref().ok(), rest)?;
     Ok(cycle.err())
 }

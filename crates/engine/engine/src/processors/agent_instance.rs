@@ -1,17 +1,20 @@
 //! Reports of AI agents' workers, and the completion of agents after their process instance.
 //!
-//! **Invariant**: a report is accepted only under the current lease of its element instance's job.
+//! **Invariant**: only a report under the current lease of its element instance's job changes the
+//! status, configuration or history. Under an earlier lease, only its usage counts.
 
-use skep_protocol::values::{AgentConfiguration, AgentHistory, AgentInstance};
+use skep_protocol::values::{AgentHistory, AgentInstance};
 use skep_protocol::{
     AgentHistoryIntent, AgentInstanceIntent, Command, Intent, Key, RecordValue, Rejection,
 };
 
+use super::job_batch;
 use crate::behaviours::{agents, banned};
 use crate::instances::ElementInstance;
 use crate::limits::{AGENT_ELEMENTS_MAX, AGENT_PENDING_ITEMS_MAX, FOLLOW_UP_RECORDS_MAX};
 use crate::processing::{Processing, Result};
 use crate::tables::agents::{Agents, Reporter};
+use crate::tables::element_instances::ElementState;
 use crate::tables::jobs::{self, JobState};
 
 type Checked<T> = Result<std::result::Result<T, Rejection>>;
@@ -54,50 +57,97 @@ fn report(
         return Ok(Ok(()));
     }
     let table = Agents(element.process_instance_key);
-    let mut reporter = table.reporter(p.txn, element.key.0)?.unwrap_or_default();
+    let reporter = table.reporter(p.txn, element.key.0)?.unwrap_or_default();
+    if event == AgentInstanceIntent::Updated
+        && is_late(p, &element, report)?
+        && let Some(agent) = table.get(p.txn, report.agent_instance_key)?
+        && agent.element_id == *element.element().id
+    {
+        return count_late(p, agent, report).map(Ok);
+    }
     let found = match check_job(p, &element, &reporter, report)? {
         Ok(()) if event == AgentInstanceIntent::Created => create(p, &element, &reporter)?,
         Ok(()) => claim(p, &element, &reporter, report.agent_instance_key)?,
+        Err(_)
+            if event == AgentInstanceIntent::Created
+                && reporter.agent != 0
+                && element.state == ElementState::Completing =>
+        {
+            Err(already_associated(&element, &reporter))
+        }
         Err(rejection) => Err(rejection),
     };
-    let mut agent = match found {
+    let agent = match found {
         Ok(agent) => agent,
         Err(rejection) => return Ok(Err(rejection)),
     };
+    apply(p, report, event, agent, reporter).map(Ok)
+}
+
+/// Applies a report under the current lease.
+fn apply(
+    p: &mut Processing,
+    report: &AgentInstance,
+    event: AgentInstanceIntent,
+    mut agent: AgentInstance,
+    mut reporter: Reporter,
+) -> Result<()> {
+    let (table, element) = (
+        Agents(Key(agent.process_instance_key)),
+        report.element_instance_key,
+    );
     if reporter.agent == 0 {
         reporter.agent = agent.agent_instance_key;
-        agent.element_instance_keys.push(element.key.0);
+        agent.element_instance_keys.push(element);
     }
     if reporter.lease_token != report.job_lease_token {
-        agents::settle(p, table, element.key.0, &mut reporter, false)?;
+        agents::settle(p, table, element, &mut reporter, false)?;
         reporter.lease_token.clone_from(&report.job_lease_token);
     }
-    agent.element_instance_key = element.key.0;
+    agent.element_instance_key = element;
     agents::set_process(p, &mut agent)?;
     let (status, usage) = (agent.status.clone(), agent.usage);
     if !report.status.is_empty() {
         agent.status.clone_from(&report.status);
     }
-    let history = append(p, &mut agent, report)?;
+    let (history, new) = number(p, &agent, report, "")?;
+    let mut items = Vec::new();
+    for mut item in new {
+        item.configuration.complete_limits(&agent.configuration);
+        agent.configuration.apply(&item.configuration);
+        agent.usage.add(&item.usage);
+        table.add_pending(p.txn, &item);
+        items.push(item);
+    }
+    if event == AgentInstanceIntent::Created {
+        p.event(Key(agent.agent_instance_key), event, agent.clone());
+    }
+    for item in items {
+        p.event(
+            Key(item.history_item_key),
+            AgentHistoryIntent::Created,
+            item,
+        );
+    }
     reporter.pending += history.iter().filter(|item| !item.is_duplicate).count() as u32;
     if event == AgentInstanceIntent::Created {
         reporter.pending -= commit_configuration(p, table, report, &history)?;
     }
-    table.set_reporter(p.txn, element.key.0, &reporter);
+    table.set_reporter(p.txn, element, &reporter);
     table.set(p.txn, &agent);
     if event == AgentInstanceIntent::Updated {
         let changed = &mut agent.changed_attributes;
         changed.extend((agent.status != status).then(|| "status".to_owned()));
         changed.extend((agent.usage != usage).then(|| "metrics".to_owned()));
-        changed.extend(configured(report, &history).attributes());
+        changed.extend(configured(report, &history));
+        p.event(Key(agent.agent_instance_key), event, agent);
     }
-    p.event(Key(agent.agent_instance_key), event, agent);
     let response = AgentInstance {
         history,
         ..AgentInstance::default()
     };
     p.respond(Key(reporter.agent), event, response);
-    Ok(Ok(()))
+    Ok(())
 }
 
 /// An agent outlives a retry of its job, so its first configuration must too. Returns the number of
@@ -126,11 +176,13 @@ fn commit_configuration(
 }
 
 /// The settings in the new items of a report.
-fn configured(report: &AgentInstance, results: &[AgentHistory]) -> AgentConfiguration {
-    let mut all = AgentConfiguration::default();
+fn configured(report: &AgentInstance, results: &[AgentHistory]) -> Vec<String> {
+    let mut all = Vec::new();
     for (item, result) in report.history.iter().zip(results) {
         if !result.is_duplicate {
-            all.apply(&item.configuration);
+            let mut names = item.configuration.attributes();
+            names.retain(|name| !all.contains(name));
+            all.extend(names);
         }
     }
     all
@@ -143,13 +195,25 @@ fn check_job(
     report: &AgentInstance,
 ) -> Checked<()> {
     let (key, lease) = (Key(report.job_key), &report.job_lease_token);
+    if element.state == ElementState::Completing && element.job_key != key {
+        return Ok(Err(Rejection::invalid_state(format!(
+            "Expected element instance with key '{}' to be active, but it is completing",
+            element.key
+        ))));
+    }
     let is_held = jobs::get(p.txn, key)?.is_some_and(|stored| {
         matches!(stored.state(), JobState::Activatable | JobState::Activated)
             && stored.job.lease_token == *lease
     });
-    if !is_held || lease.is_empty() || element.job_key != key {
+    if is_held && element.job_key != key {
+        return Ok(Err(Rejection::invalid_argument(format!(
+            "Expected job with key '{key}' to belong to element instance '{}'. Use the job's elementInstanceKey",
+            element.key
+        ))));
+    }
+    if !is_held || lease.is_empty() {
         return Ok(Err(Rejection::not_found(format!(
-            "Expected element instance with key '{}' to have an active job with key '{key}' and the given lease token, but the job has ended, has another lease or belongs to another element instance",
+            "Expected element instance with key '{}' to have an active job with key '{key}' and the given lease token, but the job has ended or has another lease",
             element.key
         ))));
     }
@@ -234,16 +298,69 @@ fn claim(
     )
 }
 
-/// Records the new items of a report, and returns the id and key of each of its items.
-fn append(
+/// Whether a report is from an earlier activation of its element instance's job.
+fn is_late(p: &Processing, element: &ElementInstance, report: &AgentInstance) -> Result<bool> {
+    let (key, lease) = (Key(report.job_key), &report.job_lease_token);
+    Ok(element.job_key == key
+        && job_batch::is_lease_of(lease, key)
+        && report.history.len() <= AGENT_PENDING_ITEMS_MAX
+        && jobs::get(p.txn, key)?.is_some_and(|it| it.job.lease_token != *lease))
+}
+
+/// Counts the usage of a late report, and discards its items.
+fn count_late(p: &mut Processing, mut agent: AgentInstance, report: &AgentInstance) -> Result<()> {
+    let (table, key, usage) = (
+        Agents(Key(agent.process_instance_key)),
+        Key(agent.agent_instance_key),
+        agent.usage,
+    );
+    // Its ids stay free for the current activation.
+    let (history, items) = number(p, &agent, report, &format!("{}/", report.job_lease_token))?;
+    for mut item in items {
+        item.configuration.complete_limits(&agent.configuration);
+        agent.usage.add(&item.usage);
+        let reference = item.reference();
+        p.event(
+            Key(item.history_item_key),
+            AgentHistoryIntent::Created,
+            item,
+        );
+        p.event(
+            Key(reference.history_item_key),
+            AgentHistoryIntent::Discarded,
+            reference,
+        );
+    }
+    table.set(p.txn, &agent);
+    agent
+        .changed_attributes
+        .extend((agent.usage != usage).then(|| "metrics".to_owned()));
+    p.event(key, AgentInstanceIntent::Updated, agent);
+    p.respond(
+        key,
+        AgentInstanceIntent::Updated,
+        AgentInstance {
+            history,
+            ..AgentInstance::default()
+        },
+    );
+    Ok(())
+}
+
+/// Assigns keys to the items of a report, whose ids are stored after `prefix`. Returns the id and
+/// key of each item, and the new items.
+fn number(
     p: &mut Processing,
-    agent: &mut AgentInstance,
+    agent: &AgentInstance,
     report: &AgentInstance,
-) -> Result<Vec<AgentHistory>> {
+    prefix: &str,
+) -> Result<(Vec<AgentHistory>, Vec<AgentHistory>)> {
+    let mut new = Vec::new();
     let table = Agents(Key(agent.process_instance_key));
     let mut results = Vec::with_capacity(report.history.len());
     for item in &report.history {
-        let known = table.item(p.txn, agent.agent_instance_key, &item.history_item_id)?;
+        let id = format!("{prefix}{}", item.history_item_id);
+        let known = table.item(p.txn, agent.agent_instance_key, &id)?;
         let key = known.map_or_else(|| p.next_key(), |key| Ok(Key(key)))?;
         results.push(AgentHistory {
             history_item_key: key.0,
@@ -261,13 +378,11 @@ fn append(
                 job_lease_token: report.job_lease_token.clone(),
                 ..item.clone()
             };
-            agent.configuration.apply(&item.configuration);
-            agent.usage.add(&item.usage);
-            table.add_pending(p.txn, &item);
-            p.event(key, AgentHistoryIntent::Created, item);
+            table.set_item(p.txn, agent.agent_instance_key, &id, key.0);
+            new.push(item);
         }
     }
-    Ok(results)
+    Ok((results, new))
 }
 
 /// Completes one agent at a time, because a process instance can have any number of them.

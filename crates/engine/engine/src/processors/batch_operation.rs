@@ -11,8 +11,8 @@ use skep_protocol::values::{
 use skep_protocol::{
     BatchOperationChunkIntent, BatchOperationCreationIntent,
     BatchOperationLifecycleManagementIntent as Lifecycle,
-    BatchOperationPartitionLifecycleIntent as Progress, Command, Intent, Key, PartitionId,
-    RecordValue, Rejection,
+    BatchOperationPartitionLifecycleIntent as Progress, Command, HistoryDeletionIntent, Intent,
+    Key, PartitionId, RecordValue, Rejection, Tenant,
 };
 
 use crate::behaviours::{batch_operations as behaviour, distribution};
@@ -48,7 +48,10 @@ fn create(p: &mut Processing, command: &Command, value: &BatchOperationCreation)
         p.reject(command, rejection);
         return Ok(());
     }
-    let key = p.next_key()?;
+    let key = match value.history_of {
+        Some(_) => Key(value.batch_operation_key),
+        None => p.next_key()?,
+    };
     let partitions: Vec<PartitionId> = (1..=p.partition_count()?).map(PartitionId).collect();
     let mut created = value.clone();
     created.batch_operation_key = key.0;
@@ -59,7 +62,12 @@ fn create(p: &mut Processing, command: &Command, value: &BatchOperationCreation)
         created.tenant_ids.push(p.tenant.id().to_owned());
     }
     batch_operations::create(p.txn, key, &created);
-    batch_operations::set_totals(p.txn, key, &Totals::new(&partitions));
+    let mut totals = Totals::new(&partitions);
+    if value.history_of.is_some() {
+        (totals.history_of, totals.tenant) =
+            (value.history_of.clone(), p.tenant.stored().to_owned());
+    }
+    batch_operations::set_totals(p.txn, key, &totals);
     p.event(key, intent, created.clone());
     p.respond(key, intent, created.clone());
     let create = Command::new(key, BatchOperationCreationIntent::Create, created);
@@ -112,7 +120,9 @@ fn collect(p: &mut Processing, command: &Command, value: &BatchOperationChunk) -
     }
     part.total += added.items.len() as u64;
     let intent = BatchOperationChunkIntent::Created;
-    p.event(operation, intent, added.clone());
+    if !added.items.is_empty() {
+        p.event(operation, intent, added.clone());
+    }
     p.respond(operation, intent, added);
     if value.is_last {
         part.phase = Phase::Executing.into();
@@ -244,6 +254,18 @@ fn note_progress(
         return Ok(());
     }
     batch_operations::delete_totals(p.txn, operation)?;
+    if let Some(definition) = totals.history_of
+        && totals.errors.is_empty()
+        && totals.parts.iter().all(|part| part.failed == 0)
+    {
+        let own = std::mem::replace(&mut p.tenant, Tenant::from_stored(&totals.tenant));
+        p.event(
+            Key(definition.resource_key),
+            HistoryDeletionIntent::Deleted,
+            *definition,
+        );
+        p.tenant = own;
+    }
     let ended = match totals.errors.len() < totals.parts.len() {
         true => Lifecycle::Completed,
         false => Lifecycle::Failed,

@@ -171,6 +171,7 @@ pub(crate) fn command_for(
             let value = values::HistoryDeletion {
                 resource_key: item.0,
                 is_decision: kind == BatchOperationType::DeleteDecisionInstance,
+                is_definition: false,
             };
             Command::new(item, HistoryDeletionIntent::Delete, value)
         }

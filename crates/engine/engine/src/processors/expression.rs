@@ -1,14 +1,15 @@
 //! EXPRESSION: evaluates an expression for a client, perhaps with the variables of a running
 //! element instance.
 
+use std::cell::RefCell;
 use std::sync::Arc;
 
-use skep_feel::{Expression, Value};
+use skep_feel::{Expression, Scope, Value};
 use skep_protocol::{Command, ExpressionIntent, Key, RecordValue, Rejection, values};
 
-use crate::behaviours::expressions;
 use crate::behaviours::host_names::Secrets;
 use crate::behaviours::incidents::Stop;
+use crate::behaviours::{expressions, secrets};
 use crate::json::{Document, string};
 use crate::processing::{Processing, Result};
 
@@ -68,9 +69,20 @@ fn evaluate(
             Err(error) => return invalid(format!("Variable '{name}' cannot be read: {error}")),
         }
     }
-    let evaluated = expressions::evaluate_as(p, scope, &expression, &locals, Secrets::Named);
+    let paths = RefCell::default();
+    let evaluated = expressions::with_visible(p, scope, Secrets::Named, |visible, environment| {
+        expression.evaluate(
+            &Recording {
+                locals: &locals,
+                visible,
+                paths: &paths,
+            },
+            environment,
+        )
+    });
     let evaluation = match evaluated {
-        Ok(evaluation) => evaluation,
+        Ok(Ok(evaluation)) => evaluation,
+        Ok(Err(error)) => return invalid(error.to_string()),
         Err(Stop::State(error)) => return Err(error),
         Err(Stop::Incident(failure)) => return invalid(failure.message),
     };
@@ -78,21 +90,36 @@ fn evaluate(
     Ok(Ok(values::Expression {
         result: evaluation.value.to_json(),
         warnings: warnings.collect(),
-        referenced_secrets: secrets_of(&expression),
+        referenced_secrets: secrets::on_paths(p, &paths.take())?,
         ..asked.clone()
     }))
 }
 
-/// The secrets that an expression names, each once.
-fn secrets_of(expression: &Expression) -> Vec<String> {
-    let mut names: Vec<String> = Vec::new();
-    for path in expression.host_paths() {
-        if let [first, name] = &path.names[..]
-            && **first == *"secrets"
-            && !names.iter().any(|known| **known == **name)
-        {
-            names.push(name.to_string());
-        }
+/// The variables of the request before those of its scope. Notes what is read below `camunda`.
+struct Recording<'a> {
+    locals: &'a expressions::Locals,
+    visible: &'a dyn Scope,
+    paths: &'a RefCell<Vec<Vec<Arc<str>>>>,
+}
+
+impl Scope for Recording<'_> {
+    fn variable(&self, name: &str) -> Option<Value> {
+        let local = self.locals.iter().rfind(|(local, _)| **local == *name);
+        local
+            .map(|(_, value)| value.clone())
+            .or_else(|| self.visible.variable(name))
     }
-    names
+
+    fn of_host(&self, path: &[Arc<str>]) -> Option<(Value, usize)> {
+        let (value, length) = self.visible.of_host(path)?;
+        let mut paths = self.paths.borrow_mut();
+        if paths.iter().all(|known| *known != path[..length]) {
+            paths.push(path[..length].to_vec());
+        }
+        Some((value, length))
+    }
+
+    fn count_steps(&self, steps: u64) {
+        self.visible.count_steps(steps);
+    }
 }

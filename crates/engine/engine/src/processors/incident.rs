@@ -63,6 +63,7 @@ fn resolve_of_job(
         is_skipped: false,
         state: JobState::Activatable.into(),
         job: before.job.clone(),
+        is_first_lease: false,
     };
     after.job.recurring_time = -1;
     jobs_behaviour::change(p, key, &before, &after);

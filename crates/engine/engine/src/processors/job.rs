@@ -192,6 +192,7 @@ fn fail(p: &mut Processing, command: &Command, value: &values::Job) -> Result<()
         is_skipped: false,
         state: state.into(),
         job,
+        is_first_lease: false,
     };
     let failed = values::Job {
         variables: value.variables.clone(),
@@ -274,6 +275,7 @@ fn throw_error(p: &mut Processing, command: &Command, value: &values::Job) -> Re
                 is_skipped: false,
                 state: JobState::ErrorThrown.into(),
                 job: job.clone(),
+                is_first_lease: false,
             };
             after.job.deadline = -1;
             after.job.variables = String::new();

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use prost::Message;
 use skep_protocol::values::{self, ActivatedJob, IncidentErrorType, JobBatch, JobKind};
-use skep_protocol::{Command, JobBatchIntent, Key, RecordValue, Rejection, Tenant};
+use skep_protocol::{Command, Feature, JobBatchIntent, Key, RecordValue, Rejection, Tenant};
 use smallvec::SmallVec;
 
 use crate::behaviours::incidents::{self, Failure};
@@ -191,6 +191,14 @@ fn lease_token(batch: Key, job: Key) -> String {
     format!("{:x}-{:x}", batch.0, job.0)
 }
 
+/// Whether a token is that of some activation of a job.
+pub(super) fn is_lease_of(token: &str, job: Key) -> bool {
+    let batch = token
+        .split_once('-')
+        .and_then(|(batch, _)| i64::from_str_radix(batch, 16).ok());
+    batch.is_some_and(|batch| lease_token(Key(batch), job) == token)
+}
+
 fn with_variables(
     p: &mut Processing,
     stored: &StoredJob,
@@ -220,6 +228,10 @@ fn activate(
 ) {
     let variables = std::mem::take(&mut job.variables);
     let stored = job.clone();
+    let is_first_lease = !job.secret_references.is_empty()
+        && before.job.lease_token.is_empty()
+        && !job.lease_token.is_empty()
+        && p.supports(Feature::FullerRecords);
     job.variables = variables;
     if let Some(headers) = headers {
         job.custom_headers = headers;
@@ -232,6 +244,7 @@ fn activate(
             state: JobState::Activated.into(),
             job: stored,
             is_skipped: false,
+            is_first_lease,
         },
     );
 }
@@ -242,6 +255,7 @@ fn too_large(p: &mut Processing, key: Key, before: &StoredJob, bytes: usize) -> 
         is_skipped: false,
         state: JobState::Failed.into(),
         job: before.job.clone(),
+        is_first_lease: false,
     };
     behaviour::change(p, key, before, &after);
     let instance = p.existing_instance(Key(before.job.element_instance_key))?;

@@ -176,6 +176,7 @@ fn move_to(
     let after = values::MessageSubscription {
         bpmn_process_id: value.bpmn_process_id.clone(),
         interrupting: value.interrupting,
+        element: value.element.clone(),
         ..before.clone()
     };
     if before.correlating && before.bpmn_process_id != after.bpmn_process_id {

@@ -1,9 +1,10 @@
 //! PROCESS: a partition reports that it has deleted a process with its last instance. After the last
 //! report, the process is gone everywhere.
 
-use skep_protocol::values::{BatchOperationCreation, BatchOperationType};
+use skep_protocol::values::{BatchOperationCreation, BatchOperationType, HistoryDeletion};
 use skep_protocol::{
-    BatchOperationCreationIntent, Command, Intent, Key, ProcessIntent, RecordValue, Rejection,
+    BatchOperationCreationIntent, Command, Feature, Intent, Key, ProcessIntent, RecordValue,
+    Rejection,
 };
 
 use crate::behaviours::distribution;
@@ -38,16 +39,32 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         return Ok(());
     };
     p.event(key, ProcessIntent::FullyDeleted, process.clone());
-    delete_history(p, BatchOperationType::DeleteProcessInstance, &history);
-    Ok(())
+    delete_history(p, key, BatchOperationType::DeleteProcessInstance, &history).map(drop)
 }
 
-/// Deletes what a search finds in the history, if there is one.
-pub(crate) fn delete_history(p: &mut Processing, kind: BatchOperationType, search: &str) {
+/// Deletes what a search finds in the history, if there is one. Returns the key of the batch
+/// operation.
+pub(crate) fn delete_history(
+    p: &mut Processing,
+    definition: Key,
+    kind: BatchOperationType,
+    search: &str,
+) -> Result<Option<i64>> {
     if search.is_empty() {
-        return;
+        return Ok(None);
     }
+    let key = match p.supports(Feature::FullerRecords) {
+        true => Some(p.next_key()?.0),
+        false => None,
+    };
+    let definition = HistoryDeletion {
+        resource_key: definition.0,
+        is_decision: kind == BatchOperationType::DeleteDecisionInstance,
+        is_definition: true,
+    };
     let creation = BatchOperationCreation {
+        batch_operation_key: key.unwrap_or_default(),
+        history_of: key.map(|_| Box::new(definition)),
         batch_operation_type: kind.into(),
         entity_filter: search.to_owned(),
         tenant_ids: Vec::from_iter((!p.tenant.is_default()).then(|| p.tenant.id().to_owned())),
@@ -55,4 +72,5 @@ pub(crate) fn delete_history(p: &mut Processing, kind: BatchOperationType, searc
     };
     let intent = BatchOperationCreationIntent::Create;
     p.follow_up(Command::new(Key::NONE, intent, creation));
+    Ok(key)
 }

@@ -2,7 +2,9 @@
 //! next of very many start elements, or terminates the next children of a scope, which ends with them
 //! or goes on. Without a process instance, it deletes compensation subscriptions of an ended scope.
 
-use skep_protocol::{Command, Intent, Key, ProcessInstanceBatchIntent, RecordValue, Rejection};
+use skep_protocol::{
+    Command, Feature, Intent, Key, ProcessInstanceBatchIntent, RecordValue, Rejection,
+};
 
 use crate::behaviours::{ad_hoc, compensation, instances, lifecycle, repetitions};
 use crate::instances::ElementInstance;
@@ -22,6 +24,16 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
             compensation::delete_after(p, key, Key(value.index))
         }
         ProcessInstanceBatchIntent::Terminate => terminate(p, command, key, Key(value.index)),
+        ProcessInstanceBatchIntent::Terminated | ProcessInstanceBatchIntent::Activated => {
+            unreachable!("an event is not processed")
+        }
+    }
+}
+
+/// Writes the event of a batch whose last portion has been processed.
+fn ended(p: &mut Processing, command: &Command, intent: ProcessInstanceBatchIntent) {
+    if p.supports(Feature::FullerRecords) {
+        p.event(command.key, intent, command.value.clone());
     }
 }
 
@@ -29,7 +41,12 @@ fn activate(p: &mut Processing, command: &Command, scope: Key, index: i64) -> Re
     let found = p.instance(scope)?;
     let is_open = |found: &ElementInstance| found.admits(found.element);
     match found.filter(is_open) {
-        Some(body) if body.is_body() => repetitions::begin_next(p, &body),
+        Some(body) if body.is_body() => {
+            if repetitions::begin_next(p, &body)? {
+                ended(p, command, ProcessInstanceBatchIntent::Activated);
+            }
+            Ok(())
+        }
         Some(root) if root.is_process() => instances::begin_rest(p, &root, index as usize),
         _ => {
             let reason = format!(
@@ -47,7 +64,10 @@ fn activate(p: &mut Processing, command: &Command, scope: Key, index: i64) -> Re
 fn terminate(p: &mut Processing, command: &Command, scope: Key, after: Key) -> Result<()> {
     if let Some(found) = p.instance(scope)? {
         if lifecycle::is_being_emptied(p, &found)? {
-            return lifecycle::terminate_next_children(p, &found, after);
+            if lifecycle::terminate_next_children(p, &found, after)? {
+                ended(p, command, ProcessInstanceBatchIntent::Terminated);
+            }
+            return Ok(());
         }
         if ad_hoc::model(&found).is_some() {
             return ad_hoc::cancel_next(p, &found, after, command.key);

@@ -10,6 +10,7 @@ mod catch_events;
 mod checks;
 mod compensations;
 mod joins;
+mod starts;
 mod subscriptions;
 mod tasks;
 
@@ -231,6 +232,9 @@ fn migrate_instance(
     migrate_user_task(p, instance.key)?;
     migrate_incident(p, &instance, instance.key)?;
     migrate_variables(p, &instance)?;
+    if starts::is_pending(before) {
+        starts::migrate(p, migration, before)?;
+    }
     compensations::migrate(p, migration, before.key);
     subscriptions::migrate(p, migration, before, &instance)?;
     joins::migrate(p, migration, before, &instance)

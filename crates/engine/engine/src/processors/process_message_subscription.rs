@@ -110,8 +110,16 @@ fn correlate(
     };
     let intent = match taken {
         true => MessageSubscriptionIntent::Correlate,
-        false => {
+        false if is_gone => {
             not_found(p, command, "correlate");
+            MessageSubscriptionIntent::Reject
+        }
+        false => {
+            let reason = format!(
+                "Expected to correlate process message subscription '{}', but its element no longer waits",
+                command.key
+            );
+            p.reject(command, Rejection::invalid_state(reason));
             MessageSubscriptionIntent::Reject
         }
     };

@@ -24,6 +24,9 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         p.reject(command, Rejection::invalid_state(reason));
         return Ok(());
     }
+    if deletion.resource_id.is_some() {
+        return delete_remaining_history(p, command, deletion);
+    }
     let Some(deletable) = deletions::find(p, Key(resource))? else {
         let reason =
             format!("Expected to delete resource but no resource found with key `{resource}`");
@@ -49,7 +52,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     let named = p
         .supports(Feature::FullerRecords)
         .then(|| deletable.type_and_id());
-    let event = values::ResourceDeletion {
+    let mut event = values::ResourceDeletion {
         resource_type: named.map(|it| it.0.to_owned()),
         resource_id: named.map(|it| it.1.to_owned()),
         is_decision: (!deletion.decision_history.is_empty()).then_some(is_decision),
@@ -57,14 +60,15 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     };
     p.event(key, ResourceDeletionIntent::Deleting, event.clone());
     deletions::delete(p, deletable, deletion)?;
-    p.event(key, ResourceDeletionIntent::Deleted, event);
-    p.respond(key, ResourceDeletionIntent::Deleted, deletion.clone());
+    if is_decision && !deletion.is_distributed {
+        let kind = BatchOperationType::DeleteDecisionInstance;
+        event.batch_operation_key =
+            process_deletion::delete_history(p, Key(resource), kind, &deletion.decision_history)?;
+    }
+    p.event(key, ResourceDeletionIntent::Deleted, event.clone());
+    p.respond(key, ResourceDeletionIntent::Deleted, event);
     if deletion.is_distributed {
         return distribution::acknowledge(p, command);
-    }
-    if is_decision {
-        let kind = BatchOperationType::DeleteDecisionInstance;
-        process_deletion::delete_history(p, kind, &deletion.decision_history);
     }
     let distributed = values::ResourceDeletion {
         is_distributed: true,
@@ -73,4 +77,41 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     let distributed = Command::new(key, ResourceDeletionIntent::Delete, distributed);
     let others = distribution::others(p)?;
     distribution::distribute(p, &distributed, &others)
+}
+
+/// Deletes the history of a resource that is already deleted, which the gateway found in the index.
+fn delete_remaining_history(
+    p: &mut Processing,
+    command: &Command,
+    deletion: &values::ResourceDeletion,
+) -> Result<()> {
+    let resource = Key(deletion.resource_key);
+    let (resource_type, kind, search) = match deletion.is_decision() {
+        true => (
+            "DECISION_REQUIREMENTS",
+            BatchOperationType::DeleteDecisionInstance,
+            &deletion.decision_history,
+        ),
+        false => (
+            "PROCESS_DEFINITION",
+            BatchOperationType::DeleteProcessInstance,
+            &deletion.instance_history,
+        ),
+    };
+    if deletions::find(p, resource)?.is_some() {
+        let reason = format!(
+            "Expected resource with key `{resource}` to be deleted, but it exists. Try again"
+        );
+        p.reject(command, Rejection::invalid_state(reason));
+        return Ok(());
+    }
+    let key = p.next_key()?;
+    let event = values::ResourceDeletion {
+        resource_type: Some(resource_type.to_owned()),
+        batch_operation_key: process_deletion::delete_history(p, resource, kind, search)?,
+        ..deletion.clone()
+    };
+    p.event(key, ResourceDeletionIntent::Deleted, event.clone());
+    p.respond(key, ResourceDeletionIntent::Deleted, event);
+    Ok(())
 }

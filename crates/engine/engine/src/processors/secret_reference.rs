@@ -32,14 +32,19 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         SecretReferenceIntent::ResolutionFailed,
         missing.clone(),
     );
-    let after = StoredJob {
+    let mut after = StoredJob {
         is_skipped: false,
         state: JobState::Failed.into(),
         job: values::Job {
             recurring_time: -1,
             ..before.job.clone()
         },
+        is_first_lease: false,
     };
+    if before.is_first_lease {
+        // No worker has got it.
+        after.job.lease_token.clear();
+    }
     behaviour::change(p, key, &before, &after);
     let instance = p.existing_instance(Key(before.job.element_instance_key))?;
     let failure = Failure::new(

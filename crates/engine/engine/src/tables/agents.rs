@@ -93,20 +93,14 @@ impl Agents {
         read(state, &self.id_key(agent, id))
     }
 
-    /// Stores the id and the keys of a pending item.
+    /// Stores the key of the item with this id.
+    pub fn set_item(self, txn: &mut dyn Txn, agent: i64, id: &str, key: i64) {
+        put(txn, &self.id_key(agent, id), &key);
+    }
+
+    /// Stores the keys of a pending item.
     pub fn add_pending(self, txn: &mut dyn Txn, item: &AgentHistory) {
-        let reference = AgentHistory {
-            history_item_key: item.history_item_key,
-            history_item_id: item.history_item_id.clone(),
-            agent_instance_key: item.agent_instance_key,
-            process_instance_key: item.process_instance_key,
-            element_instance_key: item.element_instance_key,
-            job_key: item.job_key,
-            ..AgentHistory::default()
-        };
-        put(txn, &self.pending_key(item), &reference);
-        let id = self.id_key(item.agent_instance_key, &item.history_item_id);
-        put(txn, &id, &item.history_item_key);
+        put(txn, &self.pending_key(item), &item.reference());
     }
 
     /// Removes the pending items of an element instance. Ids of discarded items can be used again.

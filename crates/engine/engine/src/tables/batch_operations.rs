@@ -11,7 +11,7 @@
 use prost::Message;
 use skep_protocol::values::{
     BatchOperationCreation, BatchOperationError, BatchOperationItem,
-    BatchOperationPartitionLifecycle,
+    BatchOperationPartitionLifecycle, HistoryDeletion,
 };
 use skep_protocol::{Key, PartitionId};
 use skep_state::{KeyReader, Read, StateError, TableKey, Txn, Visit};
@@ -73,6 +73,12 @@ pub(crate) struct Totals {
     /// Why partitions cannot take part.
     #[prost(message, repeated, tag = "3")]
     pub errors: Vec<BatchOperationError>,
+    /// The deleted definition whose history the items are.
+    #[prost(message, optional, boxed, tag = "4")]
+    pub history_of: Option<Box<HistoryDeletion>>,
+    /// Its tenant.
+    #[prost(string, tag = "5")]
+    pub tenant: String,
 }
 
 /// What a partition has reported last.

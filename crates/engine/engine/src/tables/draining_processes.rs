@@ -6,7 +6,7 @@
 
 use prost::Message;
 use skep_protocol::{Key, PartitionId};
-use skep_state::{StateError, TableKey, Txn};
+use skep_state::{Read, StateError, TableKey, Txn};
 
 use super::{delete as delete_value, insert, prefix, put, read};
 
@@ -32,6 +32,11 @@ pub(crate) fn begin(txn: &mut dyn Txn, definition: Key, partitions: u32, history
         history: history.to_owned(),
     };
     insert(txn, &key(definition), &draining);
+}
+
+/// Whether some partition has yet to report.
+pub(crate) fn contains(state: &dyn Read, definition: Key) -> Result<bool, StateError> {
+    Ok(read::<Draining>(state, &key(definition))?.is_some())
 }
 
 /// What the report of a partition changes.

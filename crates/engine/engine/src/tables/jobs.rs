@@ -60,6 +60,9 @@ pub struct StoredJob {
     /// Whether an activation has skipped it, and moved it to the queue of its process.
     #[prost(bool, tag = "3")]
     pub is_skipped: bool,
+    /// Whether it has secrets, and this activation gave it its first lease.
+    #[prost(bool, tag = "4")]
+    pub is_first_lease: bool,
 }
 
 fn by_key(key: Key) -> TableKey {

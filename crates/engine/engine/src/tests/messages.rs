@@ -56,6 +56,7 @@ fn subscription(number: u64, process: &str, interrupting: bool) -> values::Messa
         process_subscription_key: Key::new(PartitionId(2), number).0,
         is_awaited: false,
         business_id: String::new(),
+        element: None,
     }
 }
 

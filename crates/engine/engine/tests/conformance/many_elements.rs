@@ -64,7 +64,9 @@ fn settle_in_portions(harness: &mut Harness) {
 fn batches(harness: &Harness) -> Vec<&values::ProcessInstanceBatch> {
     let records = harness.records.iter();
     let batches = records.filter_map(|record| match &record.value {
-        skep_protocol::RecordValue::ProcessInstanceBatch(batch) => Some(batch),
+        skep_protocol::RecordValue::ProcessInstanceBatch(batch) if !record.intent.is_event() => {
+            Some(batch)
+        }
         _ => None,
     });
     batches.collect()

@@ -6,6 +6,11 @@ use skep_protocol::values::{
 
 use super::writer::Object;
 
+const NO_METRICS: &str = concat!(
+    r#"{"inputTokens":-1,"outputTokens":-1,"reasoningTokenCount":-1,"#,
+    r#""cacheCreationTokenCount":-1,"cacheReadTokenCount":-1,"durationMs":-1}"#
+);
+
 pub(super) fn definition(object: &mut Object<'_>, value: &AgentDefinition) {
     object
         .number(
@@ -68,7 +73,14 @@ pub(super) fn history(object: &mut Object<'_>, value: &AgentHistory) {
         .text("role", &value.role)
         .document("content", array(&value.content))
         .document("toolCalls", array(&value.tool_calls))
-        .document("metrics", &value.metrics)
+        .document(
+            "metrics",
+            if value.metrics.is_empty() {
+                NO_METRICS
+            } else {
+                &value.metrics
+            },
+        )
         .texts("changedAttributes", &value.configuration.attributes())
         .optional("producedAt", value.produced_at);
     model(object, &value.configuration);

@@ -101,6 +101,8 @@ pub(super) fn partition(object: &mut Object<'_>, value: &BatchOperationPartition
 
 pub(super) fn history_deletion(object: &mut Object<'_>, value: &HistoryDeletion) {
     let resource_type = match value.is_decision {
+        true if value.is_definition => "DECISION_REQUIREMENTS",
+        false if value.is_definition => "PROCESS_DEFINITION",
         true => "DECISION_INSTANCE",
         false => "PROCESS_INSTANCE",
     };

@@ -29,7 +29,7 @@ pub(super) fn put(object: &mut Object<'_>, record: &Record) {
         V::Timer => object
             .text("elementType", element_type)
             .text("bpmnProcessId", process_id),
-        V::ProcessMessageSubscription | V::MessageSubscription => object
+        V::ProcessMessageSubscription => object
             .text("elementType", element_type)
             .optional("processDefinitionKey", definition),
         V::SignalSubscription => object

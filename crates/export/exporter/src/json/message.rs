@@ -1,7 +1,7 @@
 //! Messages, message subscriptions on both partitions, timers.
 
 use skep_protocol::values::{
-    Message, MessageBatch, MessageCorrelation, MessageStartCorrelationKeyLockRelease,
+    CatchElement, Message, MessageBatch, MessageCorrelation, MessageStartCorrelationKeyLockRelease,
     MessageStartEventSubscription, MessageStartProcessInstanceRequest, MessageSubscription,
     ProcessMessageSubscription, Timer,
 };
@@ -38,6 +38,12 @@ pub(super) fn batch(object: &mut Object<'_>, value: &MessageBatch) {
 }
 
 pub(super) fn subscription(object: &mut Object<'_>, value: &MessageSubscription) {
+    let root = value.element.as_ref().map_or(0, |it| match it.root_key {
+        0 => value.process_instance_key,
+        root => root,
+    });
+    let unknown = CatchElement::default();
+    let element = value.element.as_deref().unwrap_or(&unknown);
     object
         .optional("processInstanceKey", value.process_instance_key)
         .optional("elementInstanceKey", value.element_instance_key)
@@ -48,7 +54,11 @@ pub(super) fn subscription(object: &mut Object<'_>, value: &MessageSubscription)
         .document("variables", &value.variables)
         .boolean("interrupting", value.interrupting)
         .text("businessId", &value.business_id)
-        .tenant();
+        .tenant()
+        .text("elementType", element.element_type().name())
+        .optional("processDefinitionKey", element.process_definition_key)
+        .optional("rootProcessInstanceKey", root)
+        .text("elementId", &element.id);
 }
 
 pub(super) fn process_subscription(object: &mut Object<'_>, value: &ProcessMessageSubscription) {
@@ -79,7 +89,8 @@ pub(super) fn start_event_subscription(
         .text("correlationKey", &value.correlation_key)
         .optional("messageKey", value.message_key)
         .document("variables", &value.variables)
-        .tenant();
+        .tenant()
+        .text("businessId", value.business_id());
 }
 
 pub(super) fn start_request(object: &mut Object<'_>, value: &MessageStartProcessInstanceRequest) {

@@ -19,6 +19,7 @@ pub(super) fn resource_deletion(object: &mut Object<'_>, value: &ResourceDeletio
     object
         .number("resourceKey", value.resource_key)
         .boolean("deleteHistory", deletes_history)
+        .optional("batchOperationKey", value.batch_operation_key())
         .text(
             "resourceType",
             value.resource_type.as_deref().unwrap_or("UNKNOWN"),

@@ -13,9 +13,9 @@ pub(super) fn put(object: &mut Object<'_>, value_type: V) {
             source.text("type", "UNKNOWN");
         }),
         V::MessageCorrelation => object.number("processDefinitionKey", -1),
-        V::MessageSubscription => object.text("elementId", "").number("subscriptionKey", -1),
-        V::ProcessMessageSubscription => object.number("subscriptionKey", -1),
-        V::MessageStartEventSubscription => object.text("businessId", ""),
+        V::MessageSubscription | V::ProcessMessageSubscription => {
+            object.number("subscriptionKey", -1)
+        }
         V::MessageStartProcessInstanceRequest => object
             .number("messageStartEventSubscriptionKey", -1)
             .number("messageDeadline", -1)
@@ -40,7 +40,6 @@ pub(super) fn put(object: &mut Object<'_>, value_type: V) {
         | V::ProcessInstanceCreation
         | V::ProcessInstanceModification
         | V::ProcessInstanceMigration => object.number("elementInstanceKey", -1),
-        V::ResourceDeletion => object.number("batchOperationKey", -1),
         V::HistoryDeletion => object
             .text("processId", "")
             .text("decisionDefinitionId", ""),

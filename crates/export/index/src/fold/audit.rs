@@ -222,6 +222,8 @@ fn is_of_client(fold: &Fold, record: &Record) -> bool {
         // The other changes of an update have events of their own.
         RecordValue::Job(job) if record.intent == JobIntent::Updated.into() => job.skips_back_off(),
         RecordValue::ResourceDeletion(deletion) => !deletion.is_distributed,
+        RecordValue::ProcessInstanceCreation(creation) => !creation.is_by_event(record.key),
+        RecordValue::HistoryDeletion(deletion) => !deletion.is_definition,
         RecordValue::DecisionEvaluation(evaluation) => evaluation.process_instance_key <= 0,
         RecordValue::ProcessInstance(_) | RecordValue::Incident(_) => false,
         // The assignee of the model, and the variables of a task, which have a line of their own.

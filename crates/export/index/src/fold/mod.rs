@@ -384,6 +384,8 @@ fn wait_record(fold: &mut Fold) -> Result<()> {
 
 fn history_deleted(fold: &mut Fold, value: &HistoryDeletion) -> Result<()> {
     match value.is_decision {
+        // Audit entries still refer to it.
+        _ if value.is_definition => Ok(()),
         true => {
             fold.tombstone(Some((TombstoneColumn::EvaluationKey, value.resource_key)));
             decisions::deleted(fold, value.resource_key)

@@ -193,10 +193,12 @@ impl Activity {
             (
                 Intent::ProcessInstanceCreation(ProcessInstanceCreationIntent::Created),
                 RecordValue::ProcessInstanceCreation(creation),
-            ) => self.happened(match creation.start_instructions.is_empty() {
-                true => Happened::CreatedAtStart,
-                false => Happened::CreatedAtElement,
-            }),
+            ) if !creation.is_by_event(event.key) => {
+                self.happened(match creation.start_instructions.is_empty() {
+                    true => Happened::CreatedAtStart,
+                    false => Happened::CreatedAtElement,
+                })
+            }
             (Intent::DecisionEvaluation(intent), RecordValue::DecisionEvaluation(evaluation)) => {
                 self.count_decisions(intent, evaluation)
             }

@@ -53,33 +53,7 @@ pub(crate) fn begin(
 ) -> Result<()> {
     let key = Key(before.user_task_key);
     let Some(globals) = listening(p, &before, change.event)? else {
-        // Brokers of the first release, which may follow this one, do not know CLAIMING.
-        let change = Change {
-            is_claim: change.is_claim && p.supports(Feature::FullerRecords),
-            ..change
-        };
-        let announced = change.announced(&before);
-        let waiting = match command {
-            Some(_) => Waiting::Here,
-            None => Waiting::Nobody,
-        };
-        let document_key = match &change.document {
-            Some(_) => p.next_key()?,
-            None => Key::NONE,
-        };
-        if let Some(document) = change
-            .document
-            .as_ref()
-            .filter(|_| p.supports(Feature::FullerRecords))
-        {
-            p.event(
-                document_key,
-                VariableDocumentIntent::Updating,
-                document.clone(),
-            );
-        }
-        p.event(key, change.announcement(), announced.clone());
-        return make(p, announced, change, waiting, document_key);
+        return make_at_once(p, &before, change, command);
     };
     let asked = match (p.request, command) {
         (Some(request), Some(command)) => {
@@ -116,6 +90,51 @@ pub(crate) fn begin(
     };
     user_tasks::update(p.txn, key, &marked);
     go_on(p, key, transition)
+}
+
+/// Announces and makes a change to which nobody listens.
+fn make_at_once(
+    p: &mut Processing,
+    before: &UserTask,
+    change: Change,
+    command: Option<&Command>,
+) -> Result<()> {
+    let key = Key(before.user_task_key);
+    // Brokers of the first release, which may follow this one, do not know CLAIMING.
+    let change = Change {
+        is_claim: change.is_claim && p.supports(Feature::FullerRecords),
+        ..change
+    };
+    let announced = change.announced(before);
+    let waiting = match command {
+        Some(command) => match p.request.filter(|_| p.supports(Feature::FullerRecords)) {
+            Some(request) => Waiting::Parked(requests::receive(
+                p,
+                before.element_instance_key,
+                command,
+                request,
+            )?),
+            None => Waiting::Here,
+        },
+        None => Waiting::Nobody,
+    };
+    let document_key = match &change.document {
+        Some(_) => p.next_key()?,
+        None => Key::NONE,
+    };
+    if let Some(document) = change
+        .document
+        .as_ref()
+        .filter(|_| p.supports(Feature::FullerRecords))
+    {
+        p.event(
+            document_key,
+            VariableDocumentIntent::Updating,
+            document.clone(),
+        );
+    }
+    p.event(key, change.announcement(), announced.clone());
+    make(p, announced, change, waiting, document_key)
 }
 
 /// Who listens to a change of a task; `None` if nobody does.

@@ -16,7 +16,7 @@ pub(super) enum Waiting {
     Here,
     /// Nobody: the engine makes the change.
     Nobody,
-    /// A client whose command was evaluated before.
+    /// A client whose request is recorded, so that a later command can answer it.
     Parked(Asked),
 }
 

@@ -11,7 +11,7 @@ use skep_protocol::{
 
 use crate::behaviours::forms::FormHead;
 use crate::behaviours::linked_resources::ResourceHead;
-use crate::behaviours::{message_starts, signals, timer_starts};
+use crate::behaviours::{message_starts, signals, timer_starts, timers};
 use crate::limits;
 use crate::processing::Processing;
 
@@ -56,7 +56,7 @@ pub(super) fn check(
     let mut problems = Vec::new();
     let mut parsed = Parsed::new();
     for resource in &deployment.resources {
-        match read(resource, p.now(), &environment) {
+        match read(resource, p, &environment) {
             Ok(content) => parsed.push(content),
             Err(problem) => problems.push(problem),
         }
@@ -165,7 +165,7 @@ pub(super) fn is_read(resource: &values::DeploymentResource) -> bool {
 /// Parses a resource, or returns the problem.
 fn read(
     resource: &values::DeploymentResource,
-    now: i64,
+    p: &Processing,
     environment: &Environment,
 ) -> std::result::Result<Content, String> {
     let name = quote(&resource.resource_name);
@@ -174,7 +174,7 @@ fn read(
         "form" => FormHead::parse(&resource.resource)
             .map(Content::Form)
             .map_err(|problem| format!("'{name}': {problem}")),
-        "bpmn" | "xml" if is_read(resource) => read_processes(resource, now, environment),
+        "bpmn" | "xml" if is_read(resource) => read_processes(resource, p, environment),
         _ => ResourceHead::read(resource)
             .map(Content::Plain)
             .map_err(|problem| format!("'{name}': {problem}")),
@@ -201,7 +201,7 @@ fn read_decisions(resource: &values::DeploymentResource) -> std::result::Result<
 
 fn read_processes(
     resource: &values::DeploymentResource,
-    now: i64,
+    p: &Processing,
     environment: &Environment,
 ) -> std::result::Result<Content, String> {
     let name = &resource.resource_name;
@@ -212,7 +212,7 @@ fn read_processes(
     for process in &processes {
         problems.extend(long_tag(process));
         problems.extend(skep_bpmn::unsupported(process, &supported));
-        problems.extend(wrong_starts(process, now, environment));
+        problems.extend(wrong_starts(process, p, environment));
     }
     if problems.is_empty() {
         return Ok(Content::Processes(processes));
@@ -230,14 +230,19 @@ fn long_tag(process: &model::Process) -> Option<Problem> {
 }
 
 /// Start events whose names or times cannot be evaluated without an instance.
-fn wrong_starts(process: &model::Process, now: i64, environment: &Environment) -> Vec<Problem> {
+fn wrong_starts(
+    process: &model::Process,
+    p: &Processing,
+    environment: &Environment,
+) -> Vec<Problem> {
     let mut names = message_starts::message_names(process, environment);
     names.extend(signals::start_names(process, environment));
     let names = names
         .into_iter()
         .filter_map(|(start, name)| Some((start, name.err()?)));
-    let times = timer_starts::schedules(process, now, environment).into_iter();
-    let times = times.filter_map(|(start, time)| {
+    let times = timer_starts::of(process).filter_map(|(start, timer)| {
+        let time = timers::schedule_without_instance(p, timer)
+            .unwrap_or_else(|error| Err(error.to_string()));
         Some((start, format!("Invalid timer expression ({})", time.err()?)))
     });
     let wrong = names.chain(times);

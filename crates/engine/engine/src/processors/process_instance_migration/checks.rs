@@ -6,7 +6,7 @@ use skep_bpmn::model::{Element, ElementKind, EventType, Process, UserTaskImpleme
 use skep_protocol::values::BpmnElementType;
 use skep_protocol::{Rejection, values};
 
-use super::{Checked, Migration, catch_events, joins};
+use super::{Checked, Migration, catch_events, joins, starts};
 use crate::definitions::Definition;
 use crate::instances::{ElementInstance, element_type, event_type};
 use crate::processing::{Processing, Result};
@@ -296,6 +296,9 @@ fn same_loop(instance: &ElementInstance, target: &Element) -> Possible {
 
 /// Checks that nothing in the element instance is in progress.
 fn idle(p: &Processing, instance: &ElementInstance, migration: &Migration) -> Result<Possible> {
+    if starts::is_pending(instance) {
+        return starts::check(p, migration, instance);
+    }
     let is_triggered =
         instance.has_triggers && !event_triggers::of_scope(p.txn, instance.key)?.is_empty();
     if !is_triggered {

@@ -61,6 +61,7 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
     let deletion = HistoryDeletion {
         resource_key: 1,
         is_decision: true,
+        is_definition: false,
     };
     vec![
         (

@@ -120,6 +120,12 @@ fn messages() -> Vec<(Intent, RecordValue)> {
         process_subscription_key: 4,
         is_awaited: true,
         business_id: String::new(),
+        element: Some(Box::new(skep_protocol::values::CatchElement {
+            id: "wait".to_owned(),
+            element_type: BpmnElementType::ReceiveTask.into(),
+            process_definition_key: 30,
+            root_key: 21,
+        })),
     };
     let process_subscription = ProcessMessageSubscription {
         process_instance_key: 1,
@@ -146,6 +152,7 @@ fn messages() -> Vec<(Intent, RecordValue)> {
         correlation_key: text("order-1"),
         message_key: 3,
         variables: text("{\"amount\":3}"),
+        business_id: None,
     };
     let request = MessageStartProcessInstanceRequest {
         message_key: 3,
@@ -290,6 +297,7 @@ fn events() -> Vec<(Intent, RecordValue)> {
         compensation_handler_id: text("unbook"),
         compensation_handler_instance_key: 6,
         variables: text("{\"seat\":\"4A\"}"),
+        enclosing: None,
     };
     vec![
         (EscalationIntent::Escalated.into(), escalation.into()),

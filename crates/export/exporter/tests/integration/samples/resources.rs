@@ -118,6 +118,7 @@ fn deployed() -> Vec<(Intent, RecordValue)> {
         instance_history: text("{}"),
         decision_history: text("{}"),
         is_decision: Some(true),
+        batch_operation_key: None,
     };
     vec![
         (DeploymentIntent::Created.into(), deployment().into()),
