@@ -70,6 +70,7 @@ pub fn unknown(present: &Present, reason: &str) -> RecoveryStatus {
     RecoveryStatus {
         continuous: present.archives.is_some(),
         milliseconds_behind: lag_ms(present).filter(|lag| *lag > 0),
+        has_stopped: true,
         problem: Some(format!(
             "This cluster cannot use its backup store, so new work is not backed up: {reason}"
         )),
@@ -96,6 +97,7 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
         ..RecoveryStatus::default()
     };
     if let Some(other) = current.filter(|_| !is_own && present.log.is_some()) {
+        status.has_stopped = true;
         status.problem = Some(format!(
             "Another cluster has taken the backup store over (timeline {}), so new work is not backed up. To take it back: POST /actuator/backupStore/takeOver",
             other.number
@@ -122,6 +124,7 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
         }
         return status;
     };
+    status.has_stopped = archives.iter().flatten().any(|it| it.failure.is_some());
     let reason = match coverage {
         None => Some("this timeline has no usable base backup".to_owned()),
         Some(_) if Bug::UploadedCounts.is_planted() => None,

@@ -6,11 +6,13 @@ mod claim;
 mod continuity;
 mod encryption;
 pub mod key;
+mod layouts;
 mod liveness;
 mod open;
 mod owner;
 mod session;
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -34,6 +36,7 @@ pub use claim::{Peers, line};
 pub use continuity::Continuity;
 pub use encryption::watch_encryption;
 pub use key::read_key;
+pub use layouts::record_layouts;
 pub use open::{Purpose, open_blob_store, open_for_standby, open_keys, open_store};
 pub use owner::{OwnedStore, SinkRefusal, place};
 pub use session::Standing;
@@ -127,6 +130,7 @@ pub async fn check_store_owner(store: &BlobRef, config: &BrokerConfig) -> Result
 pub struct StoreHealth {
     access: Mutex<Option<String>>,
     encryption: Mutex<Option<String>>,
+    lacks_conditional_writes: AtomicBool,
 }
 
 impl StoreHealth {
@@ -138,6 +142,14 @@ impl StoreHealth {
             .unwrap_or_else(PoisonError::into_inner)
             .clone();
         self.locked().clone().or(encryption)
+    }
+
+    /// What the store cannot guarantee, if it has no conditional writes.
+    pub fn limitation(&self) -> Option<String> {
+        let text = "The backup store has no conditional writes. Backups and restores work, but a switchover is refused, a promotion needs --force, and two clusters that start at once can both write to it";
+        self.lacks_conditional_writes
+            .load(Ordering::Relaxed)
+            .then(|| text.to_owned())
     }
 
     fn locked(&self) -> MutexGuard<'_, Option<String>> {
@@ -172,6 +184,10 @@ pub async fn look_after(store: StoreOfBroker) {
                     conditional_put = capabilities.conditional_put,
                     "the backup store can be used"
                 );
+                store
+                    .health
+                    .lacks_conditional_writes
+                    .store(!capabilities.conditional_put, Ordering::Relaxed);
                 match capabilities.deletion {
                     Some(true) => {}
                     Some(false) => warn!(

@@ -57,6 +57,18 @@ pub enum RestoreError {
         /// The number in the backup.
         found: u32,
     },
+    /// A broker that should get data is not in the restored cluster.
+    #[error(
+        "broker {node} would get no data: the restored cluster has the brokers {members:?}. {advice}"
+    )]
+    NotAMember {
+        /// The broker.
+        node: u32,
+        /// The brokers of the restored cluster.
+        members: Vec<u32>,
+        /// The way out.
+        advice: &'static str,
+    },
     /// The state is newer than this broker.
     #[error(
         "the backup has state version {found}, this broker reads up to {supported}; restore with broker version \
@@ -320,7 +332,7 @@ impl RestoreError {
             Self::Incomplete { .. } => 11,
             Self::InProgress { .. } => 12,
             Self::Failed { .. } => 13,
-            Self::PartitionCount { .. } => 14,
+            Self::PartitionCount { .. } | Self::NotAMember { .. } => 14,
             Self::StateTooNew { .. } => 15,
             Self::FormatTooNew { .. } => 16,
             Self::Ambiguous { .. } | Self::Hidden(_) => 17,

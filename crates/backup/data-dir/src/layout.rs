@@ -1,5 +1,5 @@
 //! Decides with which layout a broker starts: the recorded one, the one that it has stored apart
-//! from its generations, or the configured one.
+//! from its generations, the restored one, or the configured one.
 
 use std::path::Path;
 
@@ -20,7 +20,11 @@ pub fn starting_layout(config: &BrokerConfig) -> Result<Layout, RestoreError> {
     let recorded =
         recorded_layout(directory)?.filter(|_| !matches!(found, DataDirState::Standby(_)));
     let stored = read_layout(directory)?.map(Layout::settled);
-    let layout = recorded.or(stored);
+    let restored = match &found {
+        DataDirState::Restored(marker) => marker.layout.as_deref().cloned(),
+        _ => None,
+    };
+    let layout = recorded.or(stored).or(restored);
     let mut layout = layout.unwrap_or_else(|| config.cluster.configured.clone());
     if let DataDirState::Restored(marker) = found {
         let routed = marker.message_partitions.unwrap_or(marker.partition_count);

@@ -99,6 +99,9 @@ pub struct RestoreMarker {
     /// The number of the store's next timeline, for the same case.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub next_timeline: u32,
+    /// The layout with which the cluster starts, if it comes from the backup store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub layout: Option<Box<skep_config::Layout>>,
 }
 
 impl RestoreMarker {

@@ -5,6 +5,7 @@ mod exporters;
 pub(crate) mod grown;
 mod index;
 pub(crate) mod journal;
+mod layout;
 pub(crate) mod sink;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -14,6 +15,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use futures::future::join_all;
+use skep_backup::history::layouts::StoredLayout;
 use skep_backup::history::{Plan, Planner, Search, key_ceiling};
 use skep_backup::journal::Moment;
 use skep_backup::{
@@ -21,7 +23,7 @@ use skep_backup::{
     RestoreOptions, RestorePoint, RetryPolicy, restore_partition,
 };
 use skep_blob::BlobRef;
-use skep_config::BrokerConfig;
+use skep_config::{BrokerConfig, Layout};
 use skep_data_dir::{
     DataDirState, Hold, Incarnation, RestoreMarker, RestoreTarget, inspect_data_dir,
     is_to_be_filled,
@@ -32,6 +34,7 @@ use skep_system::clock::now_ms;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
+pub use self::layout::{LayoutSource, describe as describe_layout};
 pub use crate::planning::WantedPoint;
 use crate::planning::plan;
 use crate::restore::index::GivenIndex;
@@ -49,6 +52,8 @@ pub struct RestoreRequest {
     pub nonce: String,
     /// Only checks what would be done.
     pub dry_run: bool,
+    /// Where the layout comes from.
+    pub layout: LayoutSource,
 }
 
 /// The result of a successful restore.
@@ -68,6 +73,10 @@ pub struct Restored {
     pub notes: Vec<String>,
     /// Whether the base backup is from before documents were part of backups.
     pub predates_documents: bool,
+    /// The layout of the restored cluster.
+    pub layout: Layout,
+    /// How that differs from the restore point.
+    pub layout_difference: Option<String>,
 }
 
 /// What a restore has done.
@@ -130,6 +139,7 @@ struct Found {
     counted: u32,
     /// How many partitions the restored cluster has: those, or more.
     partition_count: u32,
+    chosen: layout::Chosen,
 }
 
 impl Found {
@@ -168,6 +178,8 @@ pub async fn restore(
             timeline: None,
             notes: Vec::new(),
             predates_documents: false,
+            layout: skep_data_dir::starting_layout(config)?,
+            layout_difference: None,
         });
     }
     let found = find(config, store, request).await?;
@@ -178,6 +190,12 @@ pub async fn restore(
         added: found.added(),
         timeline: found.number,
         notes: found.notes.clone(),
+        layout: found
+            .chosen
+            .layout
+            .clone()
+            .unwrap_or_else(|| (*config.cluster.layout()).clone()),
+        layout_difference: found.chosen.difference.clone(),
         predates_documents: (found.backup.cluster.partitions.iter())
             .all(|one| one.identity.state_version < Feature::ReplicatedDocuments.level().0),
     };
@@ -269,28 +287,23 @@ pub(crate) fn is_kept(config: &BrokerConfig, partition: PartitionId) -> bool {
     layout.brokers == [config.node_id].into() || layout.keeps(config.node_id, partition.0)
 }
 
-async fn find(
-    config: &BrokerConfig,
-    store: &BlobRef,
-    wanted: &RestoreRequest,
-) -> Result<Found, RestoreError> {
+/// The number of partitions of the restored cluster, if the configuration decides.
+fn configured_partitions(config: &BrokerConfig, found: u32) -> Result<u32, RestoreError> {
     let configured = config.partitions_count();
-    let mut found = match find_with(store, wanted, configured).await {
-        Err(RestoreError::PartitionCount { found, .. })
-            if !config.backup.validate_config && config.cluster.size() == 1 =>
-        {
-            tracing::warn!(
-                configured,
+    if found > configured {
+        if config.backup.validate_config || config.cluster.size() > 1 {
+            return Err(RestoreError::PartitionCount {
+                expected: configured,
                 found,
-                "the backup has a different number of partitions; set partitionsCount to it before you start the broker"
-            );
-            find_with(store, wanted, found).await?
+            });
         }
-        found => found?,
-    };
-    let is_kept = |manifest: &PartitionManifest| is_kept(config, manifest.identity.partition);
-    found.backup.partitions.retain(is_kept);
-    Ok(found)
+        tracing::warn!(
+            configured,
+            found,
+            "the backup has a different number of partitions; set partitionsCount to it before you start the broker"
+        );
+    }
+    Ok(configured.max(found))
 }
 
 /// What each partition of a cluster with so many is restored from.
@@ -299,16 +312,14 @@ pub(crate) fn manifests(moment: &Moment, partition_count: u32) -> Vec<PartitionM
     moment.manifests().cloned().chain(added).collect()
 }
 
-async fn find_with(
+async fn find(
+    config: &BrokerConfig,
     store: &BlobRef,
     wanted: &RestoreRequest,
-    partition_count: u32,
 ) -> Result<Found, RestoreError> {
     let search = Search {
-        partition_count,
         state_version_max: Bookkeeping::VERSION,
-        now_ms: now_ms(),
-        retry: RetryPolicy::default(),
+        ..Search::any(now_ms(), RetryPolicy::default())
     };
     let mut planner = Planner::open(&**store, search).await?.rechecking();
     let Plan {
@@ -319,9 +330,41 @@ async fn find_with(
     let recorded = planner.recorded();
     let timelines = recorded.history.all().len() as u32;
     let is_by_time = matches!(wanted.point, WantedPoint::At(_) | WantedPoint::Newest);
+    let stored = match moment
+        .timeline
+        .as_ref()
+        .filter(|log| !log.is_empty() && wanted.layout != LayoutSource::InEffect)
+    {
+        Some(log) => StoredLayout::of_log(&**store, log, &search.retry).await?,
+        None => Vec::new(),
+    };
+    let facts = layout::Facts {
+        node: config.node_id,
+        configured: &config.cluster.configured,
+        stored: &stored,
+        uploaders: moment
+            .base
+            .partitions
+            .iter()
+            .map(|it| it.identity.node_id)
+            .collect(),
+        partitions: moment.partition_count(),
+        time_ms: moment.time_ms,
+    };
+    let chosen = facts.choose(wanted.layout)?;
+    let partition_count = match &chosen.layout {
+        Some(layout) => layout.partition_count(),
+        None => configured_partitions(config, moment.partition_count())?,
+    };
+    let mut partitions = manifests(&moment, partition_count);
+    partitions.retain(|it| match &chosen.layout {
+        Some(layout) => layout.keeps(config.node_id, it.identity.partition.0),
+        None => is_kept(config, it.identity.partition),
+    });
     Ok(Found {
+        chosen,
         backup: RestorableBackup {
-            partitions: manifests(&moment, partition_count),
+            partitions,
             ..moment.base.clone()
         },
         counted: moment.partition_count(),
@@ -344,11 +387,16 @@ fn marker(found: &Found, nonce: &str) -> RestoreMarker {
     let RestorePoint { backup, cut } = found.point;
     let cluster = &found.backup.cluster;
     let partitions = found.backup.partitions.iter();
+    // Brokers that were restored into different layouts must not join each other.
+    let seed = &match &found.chosen.layout {
+        Some(layout) => format!("{nonce}/layout {}", layout.version),
+        None => nonce.to_owned(),
+    };
     let incarnation = match (&found.timeline, cut) {
         (Some(timeline), cut) if cut != CutId::NONE => {
-            Incarnation::of_moment(found.point, timeline, nonce)
+            Incarnation::of_moment(found.point, timeline, seed)
         }
-        _ => Incarnation::derive(backup, &found.backup.checksum, nonce),
+        _ => Incarnation::derive(backup, &found.backup.checksum, seed),
     };
     RestoreMarker {
         backup_id: backup,
@@ -370,6 +418,7 @@ fn marker(found: &Found, nonce: &str) -> RestoreMarker {
         started_at_ms: None,
         key_ceiling: found.key_ceiling,
         next_timeline: found.next_timeline,
+        layout: found.chosen.layout.clone().map(Box::new),
     }
 }
 

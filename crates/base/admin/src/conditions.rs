@@ -110,6 +110,10 @@ kinds! {
         "Check the sink; 'skep exporters' has the details.";
     Backup, "BACKUP", Warning,
         "'skep backup timeline' and the broker's /actuator/health have the details.";
+    BackupsStopped, "BACKUPS_STOPPED", Critical,
+        "Keep the volumes, which alone have the new work, and remove the cause that the condition BACKUP names.";
+    NoConditionalWrites, "NO_CONDITIONAL_WRITES", Notice,
+        "For a standby, use a store with conditional writes; 'skep backup check-store' tests one.";
     Membership, "MEMBERSHIP", Warning,
         "'skep cluster status' and the broker's /actuator/health have the details.";
     SpareBroker, "SPARE_BROKER", Notice,
@@ -119,7 +123,7 @@ kinds! {
     LayoutIgnored, "LAYOUT_IGNORED", Warning,
         "After the first start, these settings do not change the cluster. Run that command, or set them back.";
     LayoutDiffers, "LAYOUT_DIFFERS", Notice,
-        "Set the cluster's numbers in the configuration: a restore to new volumes uses them, as does a broker that has lost its volume and reaches no other.";
+        "Set the cluster's numbers in the configuration: a broker that has lost its volume and reaches no other uses them, as does a restore of a backup from below feature level 5.";
     Site, "SITE", Warning,
         "'skep standby status' and the broker's /actuator/health have the details.";
     AccessControl, "ACCESS_CONTROL", Warning,

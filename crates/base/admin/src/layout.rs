@@ -59,6 +59,11 @@ pub(crate) fn is_zero<T: Default + PartialEq>(number: &T) -> bool {
 }
 
 impl Layout {
+    /// The numbers of brokers, partitions and replicas.
+    pub fn numbers(&self) -> [u32; 3] {
+        [self.size(), self.partition_count(), self.replication_factor]
+    }
+
     /// A configured layout: the brokers `0..size`, and the replicas of each partition from 1 on.
     pub fn configured(size: u32, replication_factor: u32, replicas: Vec<Vec<u32>>) -> Layout {
         let count = replicas.len() as u32;

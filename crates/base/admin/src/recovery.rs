@@ -24,6 +24,9 @@ pub struct RecoveryStatus {
     pub needs_backup: bool,
     /// What is wrong, and what to do.
     pub problem: Option<String>,
+    /// Whether new work cannot reach the store. Only the assessing broker knows it.
+    #[serde(skip)]
+    pub has_stopped: bool,
 }
 
 /// The state of a partition's log archive at its leader.

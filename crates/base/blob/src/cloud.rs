@@ -74,6 +74,8 @@ pub struct CloudBlobStore {
     connections: Arc<Semaphore>,
     /// The container, if it is to be created when it is missing.
     container: Option<Arc<Container>>,
+    /// Whether the server has answered a range request with status 200.
+    lacks_ranges: Arc<AtomicBool>,
 }
 
 impl fmt::Debug for CloudBlobStore {
@@ -112,6 +114,7 @@ impl CloudBlobStore {
             call_timeout: limits.call_timeout,
             connections: Arc::new(Semaphore::new(limits.connections_max)),
             container: None,
+            lacks_ranges: Arc::default(),
         }
     }
 
@@ -249,6 +252,20 @@ impl CloudBlobStore {
         self.call(first, delete).await
     }
 
+    /// Reads without a `Range` header, and stops at the end of the range.
+    async fn read_part(&self, key: &Path, range: Range<u64>) -> object_store::Result<Bytes> {
+        let mut body = self.client.get(key).await?.into_stream();
+        let (mut part, mut offset) = (Vec::new(), 0);
+        while offset < range.end
+            && let Some(bytes) = body.next().await.transpose()?
+        {
+            let within = |at: u64| at.saturating_sub(offset).min(bytes.len() as u64) as usize;
+            part.extend_from_slice(&bytes[within(range.start)..within(range.end)]);
+            offset += bytes.len() as u64;
+        }
+        Ok(part.into())
+    }
+
     async fn put_with(&self, path: &str, bytes: Bytes, mode: PutMode) -> Result<()> {
         let key = self.key(path)?;
         let put = async {
@@ -286,11 +303,19 @@ impl BlobStore for CloudBlobStore {
             return Ok(Bytes::new());
         }
         let options = GetOptions {
-            range: Some(GetRange::Bounded(range)),
+            range: Some(GetRange::Bounded(range.clone())),
             ..GetOptions::default()
         };
         let read = async {
+            if self.lacks_ranges.load(Ordering::Relaxed) {
+                return self.read_part(&key, range).await;
+            }
             match self.client.get_opts(&key, options).await {
+                // HTTP allows status 200, with which some servers send the object and others the range.
+                Err(e) if e.to_string().contains("non-partial response") => {
+                    self.lacks_ranges.store(true, Ordering::Relaxed);
+                    self.read_part(&key, range).await
+                }
                 // HTTP has no empty ranges: this is the response if the object ends before the
                 // range.
                 Err(e) if status(&e) == Some(416) => Ok(Bytes::new()),

@@ -31,6 +31,8 @@ pub(crate) struct Answer {
     proxy: Option<String>,
     /// Whether no credentials could be had, so that the store was not asked.
     no_credentials: bool,
+    /// The innermost error of the client, if it quotes neither a URL nor a response.
+    cause: Option<String>,
 }
 
 impl Answer {
@@ -39,7 +41,14 @@ impl Answer {
         let mut source = std::error::Error::source(e);
         let (mut connection, mut silence) = (false, false);
         let (mut certificate, mut proxy, mut no_credentials) = (None, None, false);
+        let mut cause = None;
         while let Some(inner) = source {
+            cause = Some(inner.to_string()).filter(|it| {
+                it.len() <= SHOWN_MAX
+                    && it
+                        .chars()
+                        .all(|c| c.is_ascii_alphanumeric() || " -_.,:`".contains(c))
+            });
             certificate = certificate.or_else(|| refused_certificate(inner));
             proxy = proxy.or_else(|| inner.downcast_ref().map(ProxyError::to_string));
             if let Some(http) = inner.downcast_ref::<HttpError>() {
@@ -64,6 +73,7 @@ impl Answer {
             certificate,
             proxy,
             no_credentials,
+            cause,
         }
     }
 
@@ -165,7 +175,10 @@ impl Answer {
             _ if self.connection => "the connection failed or was lost".to_owned(),
             _ => match self.status {
                 Some(status) => format!("HTTP status {status}"),
-                None => "its answer was not understood".to_owned(),
+                None => match &self.cause {
+                    Some(cause) => format!("its answer was not understood ({cause})"),
+                    None => "its answer was not understood".to_owned(),
+                },
             },
         };
         let advice = match self.no_credentials {

@@ -8,7 +8,7 @@ use crate::patterns::{is_read_by_pattern, spring};
 use crate::properties::PROPERTIES;
 
 /// Variables that other parts of the program read.
-const READ_ELSEWHERE: [&str; 9] = [
+const READ_ELSEWHERE: [&str; 10] = [
     "SPRING_PROFILES_ACTIVE",
     "SPRING_PROFILES_INCLUDE",
     "ZEEBE_LOG_APPENDER",
@@ -17,6 +17,7 @@ const READ_ELSEWHERE: [&str; 9] = [
     "ZEEBE_RESTORE_FROM_BACKUP_ID",
     "ZEEBE_RESTORE_NONCE",
     "ZEEBE_RESTORE_TIMELINE",
+    "ZEEBE_RESTORE_CONFIGURED_LAYOUT",
     "ZEEBE_RESTORE_TO_TIMESTAMP",
 ];
 

@@ -111,6 +111,8 @@ features! {
     RelaxedValidation = V5,
     /// Start messages that go to the partition of their business id, even if ids are not unique.
     RoutedBusinessIds = V5,
+    /// The layouts of a cluster in its backup store.
+    StoredLayouts = V5,
 }
 
 impl FeatureLevel {

@@ -11,7 +11,7 @@ use skep_backup::Listings;
 use skep_backup_service::scheduler;
 use skep_backup_service::scheduler::settings::KeeperSettings;
 use skep_backup_service::settings::BackupSettings;
-use skep_backup_service::store::{StoreOfBroker, look_after, watch_encryption};
+use skep_backup_service::store::{StoreOfBroker, look_after, record_layouts, watch_encryption};
 use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
 use skep_cluster::catch_up::Transfers;
@@ -635,10 +635,21 @@ fn maintain_store(
     let collecting = collect_now_and_then(Arc::clone(node), store.blobs.clone(), stopped.clone());
     let (router, allow_unencrypted) = (node.router.clone(), config.backup.allow_unencrypted);
     let membership = Arc::clone(&node.membership);
+    let (record, id, configured) = (
+        Arc::clone(&node.record),
+        config.node_id,
+        config.cluster.configured.numbers(),
+    );
     let looking = unless(shutdown::requested(stopped.clone()), async move {
         membership.released().await;
         look_after(store.clone()).await;
-        watch_encryption(store, allow_unencrypted, || router.view.feature_level()).await;
+        join(
+            watch_encryption(store.clone(), allow_unencrypted, || {
+                router.view.feature_level()
+            }),
+            record_layouts(&store, id, configured, || record.layout_to_store()),
+        )
+        .await;
     });
     let [looking, collecting] = [tokio::spawn(looking), tokio::spawn(collecting)];
     [keeping, reading, monitoring, looking, collecting]

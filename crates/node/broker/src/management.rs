@@ -23,7 +23,7 @@ use skep_backup_service::operations::{
     BackupNode, CheckpointAnswer, KnownBackup, LatestCheckpoint,
 };
 use skep_backup_service::scheduler::settings::KeeperSettings;
-use skep_backup_service::store::StoreOfBroker;
+use skep_backup_service::store::{SinkRefusal, StoreOfBroker};
 use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
 use skep_cluster::exporters::ExporterControl;
@@ -414,6 +414,15 @@ impl Node for ManagedNode {
         let refusal = self.router.local.fence.refusal();
         let store = self.store.as_ref();
         let ownership = store.and_then(|store| store.owned.problem());
+        let limitation = store.and_then(|store| store.health.limitation());
+        // A fenced site has no new work.
+        let has_stopped = refusal.is_none()
+            && store.is_some_and(|store| {
+                matches!(
+                    store.owned.check_sinks(),
+                    Err(SinkRefusal::Isolated | SinkRefusal::Displaced)
+                ) || self.metrics.kept.have_backups_stopped()
+            });
         let store = store.and_then(|store| store.health.problem());
         let store = store.or_else(|| self.metrics.kept.obstacle());
         let store = store.or_else(|| self.metrics.kept.recovery()?.problem);
@@ -424,6 +433,10 @@ impl Node for ManagedNode {
         [
             Kind::Membership.each(self.membership.problems()),
             Kind::Backup.each(ownership.into_iter().chain(store)),
+            Kind::BackupsStopped.each(has_stopped.then(|| {
+                "Backups have stopped: new work does not reach the backup store".to_owned()
+            })),
+            Kind::NoConditionalWrites.each(limitation),
             Kind::Site.each(
                 refusal
                     .into_iter()

@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use skep_admin::layout::PARTITIONS_MAX;
 use skep_backup::history::Search;
 use skep_backup::{
     BackupError, BackupId, Cancel, PartitionManifest, Progress, RestoreError, RetryPolicy,
@@ -30,7 +31,7 @@ use skep_management::{Level, LoggerLevels, Loggers, NotSet};
 use skep_partition::Bookkeeping;
 use skep_recovery::checks::{Checks, Rehearsed, Running};
 use skep_recovery::planning::continuation;
-use skep_recovery::restore::{RestoreRequest, WantedPoint, restore};
+use skep_recovery::restore::{LayoutSource, RestoreRequest, WantedPoint, restore};
 use skep_state::Store;
 use skep_store::{PartitionStore, StoreError, StoreOptions};
 use skep_system::clock::now_ms;
@@ -142,17 +143,22 @@ pub async fn rehearse(
     progress: Arc<dyn Progress>,
     cancel: Cancel,
 ) -> Result<Rehearsed, RehearsalError> {
-    let (count, retry) = (config.partitions_count(), RetryPolicy::default());
+    let (count, retry) = (PARTITIONS_MAX, RetryPolicy::default());
     let version = Bookkeeping::VERSION;
     let found = find_restorable(&**store, backup, count, version, now_ms(), &retry).await?;
     let continued = continuation(&**store, Search::any(now_ms(), retry), backup).await?;
     let continued = continued.filter(|plan| plan.moment.cut.is_some());
     let until_ms = continued.as_ref().map(|plan| plan.moment.time_ms);
     let scratch = Scratch::create(parent)?;
-    let config = alone(config, found.cluster.partition_count, &scratch.0);
+    let manifests: Vec<_> = match &continued {
+        Some(plan) => plan.moment.manifests().cloned().collect(),
+        None => found.partitions,
+    };
+    let config = alone(config, manifests.len() as u32, &scratch.0);
 
     let begun = Instant::now();
     let request = RestoreRequest {
+        layout: LayoutSource::InEffect,
         timeline: continued.map(|plan| plan.timeline),
         point: until_ms.map_or(WantedPoint::Backup(backup), |ms| {
             WantedPoint::At(std::time::UNIX_EPOCH + Duration::from_millis(ms))
@@ -166,7 +172,7 @@ pub async fn rehearse(
     let restored_in = begun.elapsed();
 
     let mut expected = Vec::new();
-    for manifest in &found.partitions {
+    for manifest in &manifests {
         expected.push(compare(&scratch.0, manifest, until_ms.is_some(), &cancel).await?);
     }
     let begun = Instant::now();
@@ -190,7 +196,7 @@ pub async fn rehearse(
         backup,
         continued_until_ms: until_ms,
         taken_at_ms: found.cluster.created_at_ms,
-        partitions: found.cluster.partition_count,
+        partitions: manifests.len() as u32,
         running,
         restored_in,
         started_in,

@@ -28,7 +28,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(500);
 /// Sets the layout with which a broker starts, before it joins its cluster.
 pub fn open(config: &BrokerConfig, router: &Router) {
     let stored = skep_data_dir::read_layout(&config.data.directory);
-    let source = match stored.is_ok_and(|it| it.is_some()) {
+    let source = match stored.is_ok_and(|it| it.is_some()) || config.cluster.layout().version > 0 {
         true => Source::Stored,
         false => Source::Configuration,
     };

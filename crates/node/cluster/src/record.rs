@@ -92,6 +92,15 @@ impl RecordService {
         status.ok_or_else(|| RequestError::NotFound(NO_RECORD.to_owned()))
     }
 
+    /// The layout for the backup store, unless it is changing, and a future for the next change.
+    pub fn layout_to_store(&self) -> (Option<Layout>, impl Future<Output = ()> + use<>) {
+        let changed = self.register.changed();
+        let record = self.register.record().filter(|it| {
+            it.change.is_none() && FeatureLevel(it.feature_level).supports(Feature::StoredLayouts)
+        });
+        (record.map(|it| it.layout()), changed)
+    }
+
     /// Why exporters do not run, if the record is the reason.
     pub fn problem(&self) -> Option<String> {
         let is_due = || self.exporters.all().iter().any(|it| it.feed.orders().leads);

@@ -80,6 +80,7 @@ pub async fn run(BrokerArguments { drill, config }: BrokerArguments) -> Result<(
             nonce: env::var("ZEEBE_RESTORE_NONCE").unwrap_or_default(),
             dry_run: false,
             drill,
+            configured_layout: false,
             config,
         };
         return restore::offline(arguments).await;
@@ -211,7 +212,15 @@ async fn restore_first(
         let text = "zeebe.broker.standby.enabled contradicts a restore at the start, which would make this broker a primary. Remove one of them";
         return Err(Failure::new(Code::Usage, text));
     }
-    restore::restore_configured(config, first.choice, timeline_of_environment()?, "", false).await
+    restore::restore_configured(
+        config,
+        first.choice,
+        timeline_of_environment()?,
+        "",
+        false,
+        restore::layout_source(false)?,
+    )
+    .await
 }
 
 fn announce_standby(config: &BrokerConfig, listening: Listening, format: LogFormat) {

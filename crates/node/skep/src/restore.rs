@@ -14,7 +14,7 @@ use skep_backup::{Cancel, PartitionId, Progress, RestoreError};
 use skep_backup_service::store::open_blob_store;
 use skep_config::BrokerConfig;
 use skep_data_dir::{DataDirState, inspect_data_dir, is_drill_data, set_drill_data};
-use skep_recovery::restore::{RestoreRequest, restore};
+use skep_recovery::restore::{LayoutSource, RestoreRequest, restore};
 use tracing::{info, warn};
 
 use crate::configuration::Configuration;
@@ -102,7 +102,28 @@ async fn restore_directory(
         warn!("{warning}");
     }
     let (nonce, dry_run) = (&arguments.nonce, arguments.dry_run);
-    restore_configured(&configuration.read, choice, timeline, nonce, dry_run).await
+    restore_configured(
+        &configuration.read,
+        choice,
+        timeline,
+        nonce,
+        dry_run,
+        layout_source(arguments.configured_layout)?,
+    )
+    .await
+}
+
+/// What `--configured-layout` or its variable selects.
+pub fn layout_source(has_option: bool) -> Result<LayoutSource, Failure> {
+    let value = std::env::var("ZEEBE_RESTORE_CONFIGURED_LAYOUT").unwrap_or_default();
+    match &*value.trim().to_ascii_lowercase() {
+        "" | "false" if !has_option => Ok(LayoutSource::Automatic),
+        "" | "false" | "true" => Ok(LayoutSource::Configuration),
+        _ => Err(Failure::new(
+            Code::Usage,
+            format!("ZEEBE_RESTORE_CONFIGURED_LAYOUT is '{value}'; expected true or false"),
+        )),
+    }
 }
 
 /// The same with a configuration that has been read, after logging has started.
@@ -112,6 +133,7 @@ pub async fn restore_configured(
     timeline: Option<u32>,
     nonce: &str,
     dry_run: bool,
+    layout: LayoutSource,
 ) -> Result<(), Failure> {
     let Some(store) = &config.backup.store else {
         return Err(Failure::new(
@@ -124,6 +146,7 @@ pub async fn restore_configured(
     // restore.
     let store = open_blob_store(store)?;
     let request = RestoreRequest {
+        layout,
         timeline,
         point: choice.wanted(),
         nonce: nonce.to_owned(),
@@ -167,7 +190,7 @@ pub async fn restore_configured(
             "the directory was restored earlier, and not for a drill, so a normal broker can start on it. Restore into an empty one"
         );
     }
-    report::say(&restored, config, nonce);
+    report::say(&restored, config, &request);
     Ok(())
 }
 

@@ -2,9 +2,11 @@
 //! the figures of a former one do not stand beside those of the present one.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use skep_admin::RecoveryStatus;
 use tokio::sync::Notify;
+use tokio::time::Instant;
 
 /// How the backups are.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -30,6 +32,8 @@ pub struct Shown {
     obstacle: Mutex<Option<String>>,
     needs_backup: Notify,
     store_changed: Notify,
+    /// The first and the last of the latest assessments in a row that found backups stopped.
+    stopped: Mutex<Option<(Instant, Instant)>>,
 }
 
 impl Shown {
@@ -40,12 +44,24 @@ impl Shown {
 
     /// Replaces it, and wakes the scheduler if the need for a backup has changed.
     pub fn set_recovery(&self, status: Option<RecoveryStatus>) {
+        let (mut stopped, now) = (locked(&self.stopped), Instant::now());
+        let since = stopped.map_or(now, |(since, _)| since);
+        *stopped = status
+            .as_ref()
+            .filter(|it| it.has_stopped)
+            .map(|_| (since, now));
         let need = |status: &Option<RecoveryStatus>| status.as_ref().map(|one| one.needs_backup);
         let mut recovery = locked(&self.recovery);
         if need(&recovery) != need(&status) {
             self.needs_backup.notify_one();
         }
         *recovery = status;
+    }
+
+    /// Whether new work has not reached the store for longer than a passing fault lasts.
+    pub fn have_backups_stopped(&self) -> bool {
+        const TOLERATED: Duration = Duration::from_secs(30);
+        locked(&self.stopped).is_some_and(|(first, last)| last - first >= TOLERATED)
     }
 
     /// Why the scheduler cannot take backups until an operator acts.
@@ -98,4 +114,28 @@ impl Shown {
 
 fn locked<T>(value: &Mutex<T>) -> MutexGuard<'_, T> {
     value.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn backups_have_stopped_only_after_a_lasting_fault() {
+        let shown = Shown::default();
+        for (has_stopped, expected) in [
+            (true, false),
+            (false, false),
+            (true, false),
+            (true, true),
+            (false, false),
+        ] {
+            shown.set_recovery(Some(RecoveryStatus {
+                has_stopped,
+                ..RecoveryStatus::default()
+            }));
+            tokio::time::advance(Duration::from_secs(30)).await;
+            assert_eq!(shown.have_backups_stopped(), expected);
+        }
+    }
 }

@@ -185,7 +185,8 @@ impl Claim<'_> {
     pub async fn take_over(mut self, cause: Cause) -> Result<Settled, ClaimError> {
         for _ in 0..ATTEMPTS {
             let recorded = Recorded::read(self.store, self.now_ms, &RetryPolicy::never()).await?;
-            if self.key.is_none() {
+            // The request is about the cluster, whose new timeline this broker may not have joined yet.
+            if self.key.is_none() || cause == Cause::TakeOver && self.rollback.is_none() {
                 self.key = self.cluster_log(&recorded).await;
             }
             self.check_unfenced(&recorded).await?;
@@ -211,9 +212,15 @@ impl Claim<'_> {
             None => Vec::new(),
         };
         let current = recorded.history.current().map(|one| &one.log);
-        joined_log(&recorded.history, &self.token, &answers)
-            .filter(|log| Some(log) == current)
-            .or_else(|| known_log(recorded, &answers).cloned())
+        [
+            joined_log(&recorded.history, &self.token, &answers),
+            self.branch_key.clone(),
+        ]
+        .into_iter()
+        .flatten()
+        .find(|log| Some(log) == current)
+        .or_else(|| self.key.clone())
+        .or_else(|| known_log(recorded, &answers).cloned())
     }
 
     /// Older data may begin a timeline if it is the owner's, or has replaced the owner's in the

@@ -14,6 +14,7 @@ pub mod export_positions;
 mod fencing;
 mod holds;
 mod key_floors;
+pub mod layouts;
 pub mod legacy;
 mod note;
 pub mod other_part;

@@ -323,9 +323,10 @@ impl Facts {
             let first = history.first_of(&timeline.log).unwrap_or(timeline);
             let own = bases.of(history, &timeline.log, None);
             let has_backup = own.iter().any(|base| base.time_ms <= time_ms);
+            let has_data = first.origin.is_some() || first.rollback.is_some();
             match first.number == timeline.number {
-                true => has_backup || first.origin.is_some() && first.began_ms <= time_ms,
-                false => timeline.began_ms <= time_ms && (has_backup || first.origin.is_some()),
+                true => has_backup || has_data && first.began_ms <= time_ms,
+                false => timeline.began_ms <= time_ms && (has_backup || has_data),
             }
         };
         succession.iter().find(has_begun).copied()

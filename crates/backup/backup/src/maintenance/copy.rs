@@ -34,7 +34,7 @@ use crate::format::manifest::{ClusterManifest, PartitionManifest};
 use crate::format::marker::{Started, is_deleted, mark_started};
 use crate::history::{
     HEARTBEAT_PATH, History, Recorded, Timeline, export_gaps, export_positions, highest_key_floor,
-    publish_key_floor,
+    layouts, publish_key_floor,
 };
 use crate::ids::{BackupId, PartitionId};
 use crate::inventory::complete::complete_backup;
@@ -293,6 +293,7 @@ impl Copy<'_> {
             .map_err(CopyError::Target)?;
         self.export_gaps().await?;
         self.export_positions().await?;
+        copy_layouts(from, to, retry).await?;
         Ok(ours.history)
     }
 
@@ -574,4 +575,36 @@ impl Copy<'_> {
             put => put.map_err(CopyError::target),
         }
     }
+}
+
+/// Copies the layouts that another store lacks.
+async fn copy_layouts(
+    from: &dyn skep_blob::BlobStore,
+    to: &dyn skep_blob::BlobStore,
+    retry: &RetryPolicy,
+) -> Result<(), CopyError> {
+    let present = layouts::list(to, layouts::DIRECTORY, retry)
+        .await
+        .map_err(CopyError::Target)?;
+    for path in layouts::list(from, layouts::DIRECTORY, retry)
+        .await
+        .map_err(CopyError::Source)?
+    {
+        if present.binary_search(&path).is_err()
+            && let Some(stored) = layouts::read(from, &path, retry)
+                .await
+                .map_err(CopyError::Source)?
+        {
+            let written = retry
+                .run(|| {
+                    to.put(
+                        &path,
+                        crate::format::document::encode(layouts::FORMAT, &stored),
+                    )
+                })
+                .await;
+            written.map_err(|error| CopyError::Target(error.into()))?;
+        }
+    }
+    Ok(())
 }

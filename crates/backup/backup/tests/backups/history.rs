@@ -76,6 +76,31 @@ async fn expiry(store: &BlobRef) -> [Vec<u64>; 2] {
 }
 
 #[tokio::test]
+async fn a_rollback_without_a_backup_does_not_stand_for_the_abandoned_work() {
+    let (_, store) = store();
+    branched(&store, 13_000, 29_000).await;
+    let rollback = Some(skep_backup::history::Rollback {
+        from: "c2".to_owned(),
+        ends: [(1, 3), (2, 3)].into(),
+        time_ms: 30_000,
+    });
+    begin(
+        &store,
+        Timeline {
+            rollback,
+            ..Timeline::new(Cause::TakeOver, "c3", 40_000)
+        },
+    )
+    .await;
+    assert_eq!(point(&store, Wanted::Newest, None).await, Err(17));
+    assert_eq!(point(&store, at(41_000), None).await, Err(17));
+    assert_eq!(
+        point(&store, Wanted::Newest, Some(2)).await,
+        Ok((2, 33_000))
+    );
+}
+
+#[tokio::test]
 async fn a_later_log_that_does_not_continue_the_base_is_a_gap() {
     let (_, store) = store();
     begin(&store, Timeline::new(Cause::Start, CLUSTER, 9_000)).await;

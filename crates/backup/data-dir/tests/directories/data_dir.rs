@@ -25,6 +25,7 @@ fn marker(backup: u64) -> RestoreMarker {
         started_at_ms: None,
         key_ceiling: 0,
         next_timeline: 0,
+        layout: None,
     }
 }
 

@@ -14,7 +14,7 @@ use skep_data_dir::{DataDirState, Incarnation, inspect_data_dir};
 use tokio::sync::oneshot;
 
 use crate::in_place::read::Read;
-use crate::restore::{RestoreRequest, Restored, restore};
+use crate::restore::{LayoutSource, RestoreRequest, Restored, restore};
 
 /// The lowest priority.
 const NICENESS: i32 = 19;
@@ -39,6 +39,7 @@ pub async fn fill(
         let work = async {
             let store = open_blob_store(&store).map_err(|error| error.to_string())?;
             let request = RestoreRequest {
+                layout: LayoutSource::InEffect,
                 point: selection.point.into(),
                 timeline: selection.timeline,
                 nonce: id,

@@ -25,6 +25,7 @@ use skep_state::{KeyRange, Read, Visit as ScanVisit};
 use skep_store::{PartitionStore, StoreOptions};
 
 use super::*;
+use crate::restore::LayoutSource;
 
 pub(crate) const TIMELINE: &str = "first";
 const PARTITIONS: u32 = 2;
@@ -248,6 +249,7 @@ impl Node {
         let source = Source::new("", "", variables).unwrap();
         let config = BrokerConfig::from_source(&source).unwrap();
         let request = RestoreRequest {
+            layout: LayoutSource::InEffect,
             timeline: None,
             point,
             nonce: String::new(),

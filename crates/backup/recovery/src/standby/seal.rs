@@ -167,6 +167,7 @@ impl StandbyData {
             started_at_ms: None,
             key_ceiling: 0,
             next_timeline: timeline.number,
+            layout: None,
         })
     }
 

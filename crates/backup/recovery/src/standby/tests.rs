@@ -32,7 +32,7 @@ use super::*;
 use crate::in_place::places;
 use crate::restore::journal::{put, write};
 use crate::restore::tests::{Pairs, at};
-use crate::restore::{RestoreRequest, Restored, WantedPoint, restore};
+use crate::restore::{LayoutSource, RestoreRequest, Restored, WantedPoint, restore};
 use archive::{CHECKPOINT, TOO_NEW, back_up_checkpoint, cut, origin, promotion};
 
 struct Site {
@@ -109,6 +109,7 @@ impl Site {
             cut => at(cut),
         };
         let request = RestoreRequest {
+            layout: LayoutSource::InEffect,
             point,
             timeline: None,
             nonce: String::new(),

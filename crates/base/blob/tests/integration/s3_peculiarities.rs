@@ -294,3 +294,19 @@ async fn nothing_is_deleted_in_a_store_that_only_grows() {
     assert!(refused.to_string().contains("appendOnly"), "{refused}");
     assert!(server.heads().is_empty());
 }
+
+#[tokio::test]
+async fn ranges_are_read_from_a_server_that_answers_them_with_200() {
+    for ranged in ["0123456789", "234"] {
+        let (server, checker) = Server::start(move |(head, _)| match head.contains("range: ") {
+            true => ("200 OK", ranged.to_owned()),
+            false => ("200 OK", "0123456789".to_owned()),
+        })
+        .await;
+        let store = connect(&checker);
+        for (range, expected) in [(2..5, "234"), (0..99, "0123456789"), (10..12, "")] {
+            assert_eq!(store.get_range("a", range).await.unwrap(), expected);
+        }
+        assert_eq!(server.heads().len(), 4, "only the first read is repeated");
+    }
+}

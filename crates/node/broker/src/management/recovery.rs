@@ -15,7 +15,7 @@ use skep_protocol::{Feature, NodeId, PartitionId};
 pub use skep_recovery::planning::refused;
 use skep_system::clock::now_ms;
 use tokio::time::timeout;
-use tracing::{error, info};
+use tracing::{error, info, warn};
 
 use crate::management::ManagedNode;
 use crate::operations::admin_of;
@@ -24,6 +24,7 @@ use crate::operations::admin_of;
 pub const KEEPING: PartitionId = PartitionId(1);
 /// How long the last assessment may delay a stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+const NO_ANSWER: &str = "it does not answer";
 /// How long another broker may take for its report.
 pub const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -87,8 +88,7 @@ pub async fn assess(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryS
         recoverability::assess(&*store.blobs, &present).await
     };
     let assessed = timeout(time_limit, assessing).await;
-    let mut status =
-        assessed.unwrap_or_else(|_| recoverability::unknown(&present, "it does not answer"));
+    let mut status = assessed.unwrap_or_else(|_| recoverability::unknown(&present, NO_ANSWER));
     let has_files = || {
         std::fs::read_dir(node.data.join("documents")).is_ok_and(|mut files| files.next().is_some())
     };
@@ -151,6 +151,16 @@ pub async fn archive_the_rest(node: &ManagedNode) {
         // Other leaders may have stopped since the drain, which is no loss.
         match status.restorable || status.base_backup_id.is_some() && !status.needs_backup {
             true => info!("final archiving is complete: the log archive has all acknowledged work"),
+            false
+                if status
+                    .problem
+                    .as_ref()
+                    .is_some_and(|it| it.ends_with(NO_ANSWER)) =>
+            {
+                warn!(
+                    "final archiving has ended, but the store was too slow to confirm a restore point. Check 'skep backup timeline --store' before you delete the data directories"
+                )
+            }
             false => error!(
                 reason = status.problem,
                 "final archiving failed: the archived work may not be restorable. Keep the data directories until the cluster runs again and has taken a backup"

@@ -41,14 +41,13 @@ impl Scaling {
 
 /// Names the settings that differ from the layout, and the command that would apply them.
 fn difference(configured: &Layout, layout: &Layout) -> Option<String> {
-    let numbers = |it: &Layout| [it.size(), it.partition_count(), it.replication_factor];
     let names = [
         ("clusterSize", "brokers"),
         ("partitionsCount", "partitions"),
         ("replicationFactor", "replicas"),
     ];
     let (mut differences, mut command) = (Vec::new(), "skep cluster scale".to_owned());
-    let values = numbers(configured).into_iter().zip(numbers(layout));
+    let values = configured.numbers().into_iter().zip(layout.numbers());
     for ((setting, option), (wanted, actual)) in names.into_iter().zip(values) {
         if wanted != actual {
             differences.push(format!(

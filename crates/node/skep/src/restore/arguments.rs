@@ -140,6 +140,10 @@ pub struct OfflineArguments {
     /// ZEEBE_BROKER_DRILL
     #[arg(long)]
     pub drill: bool,
+    /// Use the configured brokers, partitions and replicas, even if the cluster was scaled with this
+    /// configuration; variable ZEEBE_RESTORE_CONFIGURED_LAYOUT
+    #[arg(long)]
+    pub configured_layout: bool,
     /// Print what would be done, without reading the content or changing anything
     #[arg(long)]
     pub dry_run: bool,
@@ -202,6 +206,10 @@ impl RestoreArguments {
         let is_whole = self.cluster || self.undo.is_some() || self.discard_previous.is_some();
         if offline.drill && (is_whole || single.are_wanted()?) {
             let text = "--drill applies only to 'skep restore offline'. To restore within a running drill, give its address without --drill";
+            return Err(Failure::new(Code::Usage, text));
+        }
+        if offline.configured_layout && (is_whole || single.are_wanted()?) {
+            let text = "--configured-layout applies only to 'skep restore offline'. A running cluster keeps its layout";
             return Err(Failure::new(Code::Usage, text));
         }
         if single.are_wanted()? {

@@ -5,7 +5,9 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use skep_config::BrokerConfig;
 use skep_protocol::CutId;
-use skep_recovery::restore::{Outcome, Place, Restored, WantedPoint};
+use skep_recovery::restore::{
+    LayoutSource, Outcome, Place, RestoreRequest, Restored, WantedPoint, describe_layout,
+};
 use tracing::{info, warn};
 
 use super::choice::{RestoreChoice, show_time};
@@ -32,7 +34,7 @@ pub fn wanted(choice: RestoreChoice, point: WantedPoint) -> String {
 }
 
 /// Logs the result.
-pub fn say(restored: &Restored, config: &BrokerConfig, nonce: &str) {
+pub fn say(restored: &Restored, config: &BrokerConfig, request: &RestoreRequest) {
     let directory = config.data.directory.display();
     let zone = TimeZone::system();
     let point = name(restored, &zone);
@@ -52,6 +54,11 @@ pub fn say(restored: &Restored, config: &BrokerConfig, nonce: &str) {
         );
     }
     match &restored.outcome {
+        Outcome::Done if !restored.layout.brokers.contains(&config.node_id) => warn!(
+            "Broker {} got no data from {point}, and starts as a spare one: the restored cluster has {}",
+            config.node_id,
+            describe_layout(&restored.layout)
+        ),
         Outcome::Done => info!("Successfully restored broker from {point}{after}"),
         Outcome::Already { has_run } => {
             info!("{directory} was restored from {point} before; nothing was changed");
@@ -81,18 +88,43 @@ pub fn say(restored: &Restored, config: &BrokerConfig, nonce: &str) {
             "An offline restore brings the users, passwords, roles and authorizations of {point}. Repeat later revocations and password changes before clients connect. 'skep identity recover-admin' sets an administrator's password"
         );
     }
-    if restored.added > 0 {
+    say_layout(restored, config, request);
+}
+
+/// Logs which brokers and partitions the restored cluster has.
+fn say_layout(restored: &Restored, config: &BrokerConfig, request: &RestoreRequest) {
+    let layout = &restored.layout;
+    let option = match request.layout {
+        LayoutSource::Configuration => " --configured-layout",
+        LayoutSource::Automatic | LayoutSource::InEffect => "",
+    };
+    if let Some(difference) = &restored.layout_difference {
+        warn!("{difference}");
+    }
+    if layout.placement != config.cluster.configured.placement {
+        info!(
+            "The cluster was scaled, and keeps {}, {}. Restore each of these brokers. For the configured numbers, restore into empty directories with --configured-layout",
+            crate::text::counted(layout.partition_count(), "partition"),
+            describe_layout(layout)
+        );
+    }
+    if restored.added > 0 && layout.version > 0 {
+        warn!(
+            "The cluster got {} after the restore point, which begin without any instances",
+            crate::text::counted(restored.added, "partition")
+        );
+    } else if restored.added > 0 {
         warn!(
             "The backup has {}, and partitionsCount is {}: {} begin without any instances. If that is not what you want, correct partitionsCount on all brokers, empty their data directories, and restore again",
-            crate::text::counted(config.partitions_count() - restored.added, "partition"),
-            config.partitions_count(),
+            crate::text::counted(layout.partition_count() - restored.added, "partition"),
+            layout.partition_count(),
             restored.added,
         );
     }
-    if restored.place.is_some() && config.cluster.size() > 1 {
+    if restored.place.is_some() && layout.size() > 1 {
         info!(
             "All brokers need the same state. On the others: skep restore {}{}",
-            exactly(restored, nonce),
+            exactly(restored, &request.nonce) + option,
             restored
                 .timeline
                 .map_or_else(String::new, |number| format!(" --timeline={number}"))
@@ -189,6 +221,8 @@ mod tests {
                 gap: None,
             }),
             added: 0,
+            layout: skep_config::Layout::round_robin(1, 1, 1),
+            layout_difference: None,
         }
     }
 

@@ -246,3 +246,28 @@ fn a_forced_removal_continues_and_the_removed_do_no_harm() {
     assert_eq!(replicas(first), [2, 2, 2]);
     orders::each_once(&created, &cluster.places[2]);
 }
+
+#[test]
+fn unchanged_configurations_restore_a_scaled_cluster() {
+    let mut first = Place::new(2);
+    let second = spares(&mut first, 1).remove(0);
+    let brokers = [first.start(), begin(&second)];
+    orders::deploy(&first);
+    change(&first, "scale --brokers 2 --replicas 2 --partitions 3");
+    let created = orders::create(&first, 10);
+    first.take_backup(1);
+    drop(brokers);
+    first.skep(&["backup", "rehearse", "1"]);
+    first.lose_data();
+    second.lose_data();
+    for (place, reason) in [(&first, "partitionsCount"), (&second, "would get no data")] {
+        let (code, text) = place.fails(&["restore", "offline", "--configured-layout"]);
+        assert!(code == 14 && text.contains(reason), "{text}");
+        place.skep(&["restore", "offline"]);
+    }
+    let _brokers = [begin(&first), begin(&second)];
+    await_ready(&first);
+    await_ready(&second);
+    assert_eq!(replicas(&first), [3, 3]);
+    orders::each_once(&created, &first);
+}

@@ -8,7 +8,7 @@ use skep_backup::history::{Plan, Planner, Recorded, Search};
 use skep_backup::{Cancel, PartitionId, Progress, RestoreError, RetryPolicy};
 use skep_blob::{BlobRef, MasterKey, ReadOnlyStore, SealedStore};
 use skep_recovery::planning;
-use skep_recovery::restore::{RestoreRequest, restore};
+use skep_recovery::restore::{LayoutSource, RestoreRequest, restore};
 use skep_state::{KeyRange, Read, Visit};
 use skep_store::{PartitionStore, StoreOptions};
 use skep_system::clock::now_ms;
@@ -115,6 +115,7 @@ impl World {
         let config = crate::settings::parse(variables)?;
         erase(&config.data.directory)?;
         let request = RestoreRequest {
+            layout: LayoutSource::InEffect,
             point: selection.point.into(),
             timeline: selection.timeline,
             nonce: String::new(),

@@ -361,3 +361,18 @@ async fn writer_session_of_version_1_is_read() {
     session.append(&store).await.unwrap();
     assert_eq!(store.get("writers/0000000008.json").await.unwrap(), bytes);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_take_over_at_a_broker_with_the_former_key_begins_no_timeline() {
+    let (store, snapshot, owner, key) = original(Plan::None).await;
+    owner.archive(&key).await.unwrap();
+    drop(owner);
+    let cluster = Cluster::start(&store, &snapshot, Plan::None).await;
+    cluster.settle(Standing::Owner).await;
+    cluster.lead(1, 6, 2, 100);
+    cluster.brokers[1].writable().await.unwrap();
+    assert_eq!(cluster.brokers[2].key().unwrap(), key);
+    cluster.brokers[2].take_over().await.unwrap();
+    assert_ne!(cluster.settle(Standing::Owner).await.unwrap(), key);
+    assert_eq!(timelines(&store).await, 2);
+}

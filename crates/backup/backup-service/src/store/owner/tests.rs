@@ -27,6 +27,7 @@ fn broker(store: &BlobRef, cluster: &str, data: &Path, from: Option<(&str, u8)>)
             started_at_ms: None,
             key_ceiling: 0,
             next_timeline: 0,
+            layout: None,
         }),
     };
     OwnedStore::new(Arc::clone(store), (cluster, 1), data, &found)
