@@ -213,3 +213,15 @@
     - {patch: *agent, body: {<<: *first, history: [{<<: *wish, role: CONFIGURATION, limits: {maxTokens: 70}}]}}
     - *finish
     - records: {AGENT_INSTANCE UPDATED: {changedAttributes: [maxTokens], limits: {maxTokens: 70, maxToolCalls: 6}}}
+
+- rule: An item that a superseded activation resends counts once.
+  model: *single
+  steps:
+    - create: p
+    - *lease
+    - *begin
+    - &paid {patch: *agent, body: {<<: *first, history: [{<<: *wish, metrics: {inputTokens: 5}}]}}
+    - *retry
+    - {<<: *lease, as: later}
+    - {<<: *paid, answer: {createdHistory: [{isDuplicate: true}]}}
+    - {get: *agent, answer: {metrics: {inputTokens: 5}}}

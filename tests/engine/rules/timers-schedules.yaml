@@ -112,3 +112,27 @@
     - clock: 6h
     - deploy: {other.bpmn: *computed}
     - count: {p COMPLETED: 1}
+
+- rule: A start timer that has lost its cluster variable is parked, and the unchanged file continues it.
+  steps:
+    - &plan {post: cluster-variables/global, name: plan, value: "R/2031-01-06T01:00:00Z/PT1H"}
+    - &planned {deploy: "tick: start cycle==camunda.vars.env.plan"}
+    - delete: cluster-variables/global/plan
+    - clock: 70m
+    - *plan
+    - *planned
+    - *planned
+    - count: {p COMPLETED: 1, PROCESS CREATED: 2}
+    - records: {TIMER CREATED: {dueDate: $time:2031-01-06T02:00:00Z}}
+
+- rule: So is that of a version that is reinstated without its cluster variable.
+  steps:
+    - *plan
+    - *planned
+    - deploy: start
+    - delete: cluster-variables/global/plan
+    - post: resources/$definition:p/deletion
+    - records: {TIMER CREATED: {dueDate: $time:9999-01-01T00:00:00Z}}
+    - *plan
+    - *planned
+    - records: {TIMER CREATED: {dueDate: $time:2031-01-06T01:00:00Z, repetitions: -1}}

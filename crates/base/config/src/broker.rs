@@ -36,6 +36,10 @@ pub struct BrokerConfig {
     pub controls_clock: bool,
     /// Whether the correlation keys of boundary events are evaluated in the scope of their activity.
     pub boundary_keys_in_activity_scope: bool,
+    /// Whether input mappings are evaluated one after the other, and not as one context.
+    pub ordered_inputs: bool,
+    /// The same for output mappings.
+    pub ordered_outputs: bool,
     /// Whether the record JOB COMPLETED has the variables of the worker.
     pub variables_in_job_completed: bool,
     /// Whether the name of a candidate group is replaced by the group's id.
@@ -180,6 +184,8 @@ impl BrokerConfig {
             controls_clock: source.boolean("zeebe.clock.controlled")?,
             boundary_keys_in_activity_scope: source
                 .boolean("camunda.processing.evaluateBoundaryEventCorrelationKeyInActivityScope")?,
+            ordered_inputs: is_ordered(source, "camunda.processing.engine.mappings.inputMode")?,
+            ordered_outputs: is_ordered(source, "camunda.processing.engine.mappings.outputMode")?,
             variables_in_job_completed: source
                 .boolean("camunda.processing.engine.job.includeVariablesInJobCompletedEvent")?,
             resolves_group_names: source
@@ -366,4 +372,13 @@ pub(crate) fn gateway_at(
         secrets: SecretStoreConfig::from_source(source)?,
         rest: http::rest(source)?,
     })
+}
+
+fn is_ordered(source: &Source, key: &'static str) -> Result<bool, ConfigError> {
+    let mode = source.text(key)?;
+    match &*mode.to_ascii_uppercase() {
+        "COMBINED" => Ok(false),
+        "ORDERED" => Ok(true),
+        _ => Err(source.wrong(key, &mode, "COMBINED or ORDERED")),
+    }
 }

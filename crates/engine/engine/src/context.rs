@@ -43,12 +43,18 @@ pub struct Rules {
     /// New keys have a counter above this one of a former cluster. Unlike [`Context::key_floor`],
     /// it does not mean that this cluster had data, so it leaves the initial setup open.
     pub keys_above: u64,
+    /// Whether input mappings are evaluated one after the other, and not as one context.
+    pub ordered_inputs: bool,
+    /// The same for output mappings.
+    pub ordered_outputs: bool,
 }
 
 impl Default for Rules {
     fn default() -> Rules {
         Rules {
             boundary_keys_in_activity_scope: true,
+            ordered_inputs: false,
+            ordered_outputs: false,
             variables_in_job_completed: false,
             resolves_group_names: true,
             expression_steps_max: skep_feel::limits::FUEL_DEFAULT,

@@ -249,6 +249,8 @@ fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
         rules: Rules {
             resolves_group_names: shared.config.resolves_group_names,
             boundary_keys_in_activity_scope: shared.config.boundary_keys_in_activity_scope,
+            ordered_inputs: shared.config.ordered_inputs,
+            ordered_outputs: shared.config.ordered_outputs,
             variables_in_job_completed: shared.config.variables_in_job_completed,
             expression_steps_max: shared.config.expression_steps_max,
             sampler: shared.config.sampler(),

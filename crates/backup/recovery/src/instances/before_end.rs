@@ -138,6 +138,8 @@ impl Replay {
                 rules: Rules {
                     resolves_group_names: config.resolves_group_names,
                     boundary_keys_in_activity_scope: config.boundary_keys_in_activity_scope,
+                    ordered_inputs: config.ordered_inputs,
+                    ordered_outputs: config.ordered_outputs,
                     variables_in_job_completed: config.variables_in_job_completed,
                     expression_steps_max: config.expression_steps_max,
                     sampler: None,

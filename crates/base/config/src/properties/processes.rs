@@ -24,6 +24,16 @@ pub(super) const PROPERTIES: &[Property] = &[
         "Whether the record JOB COMPLETED has the variables of the worker, as up to Zeebe 8.9. The record of the command always has them.",
     ),
     key(
+        "camunda.processing.engine.mappings.inputMode",
+        "COMBINED",
+        "COMBINED evaluates the input mappings of an element as one context, and ORDERED one after the other. The same on all brokers; release 0.2.0 ignores it.",
+    ),
+    key(
+        "camunda.processing.engine.mappings.outputMode",
+        "COMBINED",
+        "The same for output mappings.",
+    ),
+    key(
         "camunda.processInstanceCreation.businessIdUniquenessEnabled",
         "false",
         "Whether a process instance is refused whose business id another active instance of the process has. The same on all brokers.",

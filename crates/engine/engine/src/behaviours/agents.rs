@@ -92,6 +92,11 @@ pub(crate) fn job_ended(p: &mut Processing, job: &values::Job, is_completed: boo
     Ok(())
 }
 
+/// Precedes the item ids of a superseded activation, which stay free for the current one.
+pub(crate) fn late_prefix(lease: &str) -> String {
+    format!("{lease}/")
+}
+
 /// Commits or discards the pending items of an element instance.
 pub(crate) fn settle(
     p: &mut Processing,
@@ -108,6 +113,11 @@ pub(crate) fn settle(
         false => AgentHistoryIntent::Discarded,
     };
     for item in agents.take_pending(p.txn, element, commit)? {
+        if !commit && p.supports(Feature::FullerRecords) {
+            // Its activation may resend it late.
+            let id = late_prefix(&reporter.lease_token) + &item.history_item_id;
+            agents.set_item(p.txn, item.agent_instance_key, &id, item.history_item_key);
+        }
         p.event(Key(item.history_item_key), intent, item);
     }
     Ok(())

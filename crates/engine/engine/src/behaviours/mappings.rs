@@ -5,10 +5,9 @@ use skep_protocol::Key;
 use skep_protocol::values::IncidentErrorType;
 use skep_state::EVALUATION_BYTES_MAX;
 
-use crate::behaviours::expressions;
 use crate::behaviours::host_names::Secrets;
 use crate::behaviours::incidents::{Failure, Step, Stop};
-use crate::behaviours::variables;
+use crate::behaviours::{expressions, variables};
 use crate::instances::ElementInstance;
 use crate::json::Document;
 use crate::processing::{Processing, Retry};
@@ -64,11 +63,22 @@ fn evaluate(
     kind: MappingKind,
     secrets: Secrets,
 ) -> Step<Document> {
-    let entries = expressions::with_visible(p, scope, secrets, |variables, environment| {
-        mappings.evaluate(kind, variables, environment)
-    })
-    .and_then(|entries| entries.map_err(|error| Failure::extract_value(error.to_string())))
-    .map_err(io_mapping)?;
+    let is_ordered = match kind {
+        MappingKind::Input => p.config.rules.ordered_inputs,
+        MappingKind::Output => p.config.rules.ordered_outputs,
+    };
+    let entries =
+        expressions::with_visible(
+            p,
+            scope,
+            secrets,
+            |variables, environment| match is_ordered {
+                true => mappings.evaluate_ordered(kind, variables, environment),
+                false => mappings.evaluate(kind, variables, environment),
+            },
+        )
+        .and_then(|entries| entries.map_err(|error| Failure::extract_value(error.to_string())))
+        .map_err(io_mapping)?;
     let entries = entries
         .iter()
         .map(|(name, value)| (name.to_string(), value.to_json()));

@@ -48,6 +48,12 @@ fn anchored<'a>(p: &Processing, process: &'a model::Process) -> Result<BTreeMap<
     Ok(found)
 }
 
+/// Whether a timer of this version has stopped, so that only a new version continues it.
+pub(crate) fn is_stalled(p: &Processing, definition: Key) -> Result<bool> {
+    let all = tables::timers::of_owner(p.txn, definition)?;
+    Ok(all.iter().any(|(_, it)| it.due_date == timers::STALLED))
+}
+
 /// Stores the progress of the version that was the latest until now.
 pub(crate) fn keep_progress(p: &mut Processing, definition: Key) -> Result<()> {
     if p.config.partition != DEPLOYMENT_PARTITION {
@@ -62,7 +68,10 @@ pub(crate) fn keep_progress(p: &mut Processing, definition: Key) -> Result<()> {
         .collect();
     for (id, times) in anchored(p, &process)? {
         let timer = pending.remove(id).unwrap_or_default();
-        progress::put(p.txn, &p.tenant, &process.id, times, &timer);
+        // One that stalled before its first run has no progress.
+        if timer.due_date != timers::STALLED || timer.planned_date.is_some() {
+            progress::put(p.txn, &p.tenant, &process.id, times, &timer);
+        }
     }
     Ok(())
 }
@@ -70,7 +79,7 @@ pub(crate) fn keep_progress(p: &mut Processing, definition: Key) -> Result<()> {
 /// No incident can exist without an instance, so the failure of a timer is an ERROR record.
 fn report(p: &mut Processing, process: &str, start: &str, reason: &str) -> Result<()> {
     let message = format!(
-        "The timer of start event '{start}' of process '{process}' has stopped: {reason} Deploy a corrected version"
+        "The timer of start event '{start}' of process '{process}' has stopped: {reason} Correct the model or its cluster variable, and deploy it again"
     );
     p.outcome.stopped_timer = Some(message.as_str().into());
     banned::write_error(p, Key::NONE, p.source, &message)
@@ -92,8 +101,8 @@ fn earlier_progress(
     let cycle = timers::cycle_without_instance(p, model)?;
     if let Some(mut timer) = stored {
         // Another version had its own schedule when this run was due.
-        if timer.process_definition_key != replaced.0
-            && timer.due_date <= now
+        let is_covered = timer.process_definition_key != replaced.0 && timer.due_date <= now;
+        if (is_covered || timer.due_date == timers::STALLED)
             && let Some((_, next)) = cycle.and_then(|it| it.position(now, zone))
         {
             (timer.due_date, timer.planned_date) = (next, None);
@@ -151,8 +160,18 @@ pub(crate) fn definition_deployed(
             (Some(earlier), _) if earlier.repetitions != 0 => timers::insert(p, timer)?,
             (Some(_), _) | (None, Ok(None)) => {}
             (None, Ok(Some(schedule))) => timers::set(p, timer, schedule)?,
-            // An expression that reads the clock may fail although it was valid at its deployment.
-            (None, Err(reason)) => report(p, &definition.id, &start.id, &reason)?,
+            // An expression that reads the clock or a cluster variable may fail later.
+            (None, Err(reason)) => {
+                timers::insert(
+                    p,
+                    values::Timer {
+                        due_date: timers::STALLED,
+                        repetitions: 1,
+                        ..timer
+                    },
+                )?;
+                report(p, &definition.id, &start.id, &reason)?;
+            }
         }
     }
     Ok(())

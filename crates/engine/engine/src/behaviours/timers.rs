@@ -14,7 +14,7 @@ use crate::tables::timers;
 
 /// The due date of a cycle whose next time could not be evaluated: 9999-01-01. Its timer keeps the
 /// last due date and the remaining repetitions.
-const STALLED: i64 = 253_370_764_800_000;
+pub(crate) const STALLED: i64 = 253_370_764_800_000;
 
 /// Due date and repetitions of a timer.
 #[derive(Debug, Clone, Copy)]
@@ -99,7 +99,7 @@ fn value_without_instance(
 }
 
 /// The expression that has to be evaluated for a timer.
-fn expression(timer: &TimerModel) -> Option<&Expression> {
+pub(crate) fn expression(timer: &TimerModel) -> Option<&Expression> {
     match timer {
         TimerModel::Duration(TimerSource::Expression(expression))
         | TimerModel::Date(TimerSource::Expression(expression))

@@ -5,7 +5,7 @@
 
 use skep_protocol::values::{AgentHistory, AgentInstance};
 use skep_protocol::{
-    AgentHistoryIntent, AgentInstanceIntent, Command, Intent, Key, RecordValue, Rejection,
+    AgentHistoryIntent, AgentInstanceIntent, Command, Feature, Intent, Key, RecordValue, Rejection,
 };
 
 use super::job_batch;
@@ -301,7 +301,8 @@ fn claim(
 /// Whether a report is from an earlier activation of its element instance's job.
 fn is_late(p: &Processing, element: &ElementInstance, report: &AgentInstance) -> Result<bool> {
     let (key, lease) = (Key(report.job_key), &report.job_lease_token);
-    Ok(element.job_key == key
+    Ok(p.supports(Feature::FullerRecords)
+        && element.job_key == key
         && job_batch::is_lease_of(lease, key)
         && report.history.len() <= AGENT_PENDING_ITEMS_MAX
         && jobs::get(p.txn, key)?.is_some_and(|it| it.job.lease_token != *lease))
@@ -314,8 +315,19 @@ fn count_late(p: &mut Processing, mut agent: AgentInstance, report: &AgentInstan
         Key(agent.agent_instance_key),
         agent.usage,
     );
-    // Its ids stay free for the current activation.
-    let (history, items) = number(p, &agent, report, &format!("{}/", report.job_lease_token))?;
+    let element = report.element_instance_key;
+    if let Some(mut reporter) = table.reporter(p.txn, element)?
+        && reporter.lease_token == report.job_lease_token
+    {
+        agents::settle(p, table, element, &mut reporter, false)?;
+        table.set_reporter(p.txn, element, &reporter);
+    }
+    let (history, items) = number(
+        p,
+        &agent,
+        report,
+        &agents::late_prefix(&report.job_lease_token),
+    )?;
     for mut item in items {
         item.configuration.complete_limits(&agent.configuration);
         agent.usage.add(&item.usage);

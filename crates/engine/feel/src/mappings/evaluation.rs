@@ -22,9 +22,9 @@ pub(super) struct Evaluation<'a> {
 }
 
 /// Values that hide the variables of a scope.
-struct Locals<'a> {
-    values: BTreeMap<Arc<str>, Value>,
-    outer: &'a dyn Scope,
+pub(super) struct Locals<'a> {
+    pub values: BTreeMap<Arc<str>, Value>,
+    pub outer: &'a dyn Scope,
 }
 
 impl Scope for Locals<'_> {
@@ -181,7 +181,10 @@ impl<'a> Evaluation<'a> {
 
 /// The value at a path, and how many names lead to it: lists, dates and the like resolve the
 /// remaining names themselves.
-fn follow<'v>(root: Option<&'v Value>, names: &[Arc<str>]) -> Option<(&'v Value, usize)> {
+pub(super) fn follow<'v>(
+    root: Option<&'v Value>,
+    names: &[Arc<str>],
+) -> Option<(&'v Value, usize)> {
     let mut value = root?;
     for (depth, name) in names.iter().enumerate() {
         value = match value {
@@ -193,13 +196,13 @@ fn follow<'v>(root: Option<&'v Value>, names: &[Arc<str>]) -> Option<(&'v Value,
     Some((value, names.len()))
 }
 
-fn entries_of(value: Option<&Value>) -> Vec<(Arc<str>, Value)> {
+pub(super) fn entries_of(value: Option<&Value>) -> Vec<(Arc<str>, Value)> {
     let context = value.and_then(Value::as_context);
     context.map_or_else(Vec::new, |context| context.entries().to_vec())
 }
 
 /// Sets a value inside nested contexts, and keeps their other entries.
-fn put(
+pub(super) fn put(
     root: Option<&Value>,
     names: &[Arc<str>],
     mut value: Value,

@@ -7,6 +7,7 @@
 //! **Invariant**: nothing here recurses, however long a target is.
 
 mod evaluation;
+mod ordered;
 mod plan;
 
 use std::sync::Arc;
@@ -65,6 +66,12 @@ pub enum MappingError {
     /// A target is too deep or too large.
     #[error(transparent)]
     Target(#[from] ValueLimit),
+    /// There are too many to evaluate them in order.
+    #[error(
+        "an element may have at most {} inputs or outputs in the mode ORDERED; map a context instead",
+        ordered::ORDERED_MAPPINGS_MAX
+    )]
+    TooMany,
 }
 
 /// The mappings of one kind on one element.

@@ -7,9 +7,9 @@ use skep_bpmn::model;
 use skep_protocol::{Key, values};
 
 use super::resources::{Content, Parsed};
-use crate::behaviours::bindings;
 use crate::behaviours::forms::FormHead;
 use crate::behaviours::linked_resources::ResourceHead;
+use crate::behaviours::{bindings, timer_starts, timers};
 use crate::processing::{Processing, Result};
 use crate::tables::versions::Version;
 use crate::tables::{decisions, forms, plain_resources, processes};
@@ -107,6 +107,11 @@ fn same_process(
     let Some(latest) = processes::latest(p.txn, &p.tenant, &process.id)? else {
         return Ok(None);
     };
+    let reads_cluster_variables = timer_starts::of(process)
+        .any(|(_, it)| timers::expression(it).is_some_and(|it| it.needs_variables()));
+    if reads_cluster_variables && timer_starts::is_stalled(p, latest.key())? {
+        return Ok(None);
+    }
     let deployed = processes::get(p.txn, latest.key())?;
     let same = deployed.filter(|it| {
         let is_executed_alike = it.is_whole || !process.has_additions();
