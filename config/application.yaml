@@ -546,6 +546,11 @@ camunda:
       job:
         # Whether the record JOB COMPLETED has the variables of the worker, as up to Zeebe 8.9. The record of the command always has them.
         includeVariablesInJobCompletedEvent: false
+      mappings:
+        # COMBINED evaluates the input mappings of an element as one context, and ORDERED one after the other. The same on all brokers; release 0.2.0 ignores it.
+        inputMode: COMBINED
+        # The same for output mappings.
+        outputMode: COMBINED
   processInstanceCreation:
     # Whether a process instance is refused whose business id another active instance of the process has. The same on all brokers.
     businessIdUniquenessEnabled: false

@@ -122,7 +122,7 @@
     - *plan
     - *planned
     - *planned
-    - count: {p COMPLETED: 1, PROCESS CREATED: 2}
+    - count: {p COMPLETED: 1, PROCESS CREATED: 2, ERROR CREATED: 1}
     - records: {TIMER CREATED: {dueDate: $time:2031-01-06T02:00:00Z}}
 
 - rule: So is that of a version that is reinstated without its cluster variable.
@@ -133,6 +133,7 @@
     - delete: cluster-variables/global/plan
     - post: resources/$definition:p/deletion
     - records: {TIMER CREATED: {dueDate: $time:9999-01-01T00:00:00Z}}
+    - count: {ERROR CREATED: 1}
     - *plan
     - *planned
     - records: {TIMER CREATED: {dueDate: $time:2031-01-06T01:00:00Z, repetitions: -1}}

@@ -197,7 +197,8 @@ async fn check_finds_missing_and_silently_ignored_features() {
             &[ConditionalWrite][..],
         ),
         (Defect::Rejects("if-none-match", 501), &[ConditionalWrite]),
-        (Defect::IgnoresHeader("range"), &[RangeRead]),
+        (Defect::IgnoresHeader("range"), &[]),
+        (Defect::Rejects("range: ", 400), &[RangeRead]),
         (
             Defect::IgnoresHeader("x-amz-object-lock"),
             &[CheckStep::ObjectLock],
