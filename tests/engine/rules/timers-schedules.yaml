@@ -137,3 +137,14 @@
     - *plan
     - *planned
     - records: {TIMER CREATED: {dueDate: $time:2031-01-06T01:00:00Z, repetitions: -1}}
+
+- rule: A new version continues a dated cycle of a cluster variable, unless that has changed.
+  steps:
+    - {<<: *plan, value: "R3/2031-01-06T01:00:00Z/PT1H"}
+    - *planned
+    - clock: 70m
+    - deploy: {other.bpmn: "tick: start cycle==camunda.vars.env.plan"}
+    - records: {TIMER CREATED: {dueDate: $time:2031-01-06T02:00:00Z, repetitions: 2}}
+    - {put: cluster-variables/global/plan, value: "R/2031-01-06T01:00:00Z/PT1H"}
+    - *planned
+    - records: {TIMER CREATED: {repetitions: -1}}

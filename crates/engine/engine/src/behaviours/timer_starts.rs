@@ -56,6 +56,12 @@ pub(crate) fn is_stalled(p: &Processing, definition: Key) -> Result<bool> {
 
 /// Stores the progress of the version that was the latest until now.
 pub(crate) fn keep_progress(p: &mut Processing, definition: Key) -> Result<()> {
+    store_progress(p, definition, false)
+}
+
+/// Cluster variables may have changed since a timer was created. So such times get their entry when
+/// the version is new, and no other times get the timer's progress.
+fn store_progress(p: &mut Processing, definition: Key, is_new: bool) -> Result<()> {
     if p.config.partition != DEPLOYMENT_PARTITION {
         return Ok(());
     }
@@ -67,9 +73,16 @@ pub(crate) fn keep_progress(p: &mut Processing, definition: Key) -> Result<()> {
         .map(|(_, it)| (it.target_element_id.clone(), it))
         .collect();
     for (id, times) in anchored(p, &process)? {
+        let trigger = process.element_by_id(id).and_then(|it| it.trigger());
+        let is_wanted = match trigger {
+            Some(Trigger::Timer(model)) if timers::reads_variables(model) => {
+                is_new || progress::get(p.txn, &p.tenant, &process.id, times)?.is_some()
+            }
+            _ => !is_new,
+        };
         let timer = pending.remove(id).unwrap_or_default();
         // One that stalled before its first run has no progress.
-        if timer.due_date != timers::STALLED || timer.planned_date.is_some() {
+        if is_wanted && (timer.due_date != timers::STALLED || timer.planned_date.is_some()) {
             progress::put(p.txn, &p.tenant, &process.id, times, &timer);
         }
     }
@@ -174,7 +187,7 @@ pub(crate) fn definition_deployed(
             }
         }
     }
-    Ok(())
+    store_progress(p, definition.key, true)
 }
 
 /// Triggers a timer start event: writes TIMER TRIGGERED, creates the next timer, and starts an

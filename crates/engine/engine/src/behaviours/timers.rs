@@ -76,7 +76,8 @@ pub(crate) fn anchor(p: &Processing, timer: &TimerModel) -> Result<Option<[i64; 
                 .and_then(|it| it.anchor()),
         };
         // An expression such as `now() + duration("PT1H")` means another time in each version.
-        if anchor.is_none_or(|[start, ..]| value.is_none() || start < now) {
+        if anchor.is_none_or(|[start, ..]| value.is_none() || reads_variables(timer) || start < now)
+        {
             return Ok(anchor);
         }
     }
@@ -98,8 +99,13 @@ fn value_without_instance(
     }
 }
 
+/// Whether the times of a start event depend on cluster variables.
+pub(crate) fn reads_variables(timer: &TimerModel) -> bool {
+    expression(timer).is_some_and(Expression::needs_variables)
+}
+
 /// The expression that has to be evaluated for a timer.
-pub(crate) fn expression(timer: &TimerModel) -> Option<&Expression> {
+fn expression(timer: &TimerModel) -> Option<&Expression> {
     match timer {
         TimerModel::Duration(TimerSource::Expression(expression))
         | TimerModel::Date(TimerSource::Expression(expression))

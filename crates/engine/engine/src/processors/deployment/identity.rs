@@ -107,8 +107,8 @@ fn same_process(
     let Some(latest) = processes::latest(p.txn, &p.tenant, &process.id)? else {
         return Ok(None);
     };
-    let reads_cluster_variables = timer_starts::of(process)
-        .any(|(_, it)| timers::expression(it).is_some_and(|it| it.needs_variables()));
+    let reads_cluster_variables =
+        timer_starts::of(process).any(|(_, it)| timers::reads_variables(it));
     if reads_cluster_variables && timer_starts::is_stalled(p, latest.key())? {
         return Ok(None);
     }
