@@ -10,6 +10,7 @@ use skep_broker::{Environment, Listening, Node, NodeExit, SettledData};
 use skep_config::{BrokerConfig, GatewayListenConfig, ManagementMode};
 use skep_data_dir::{DataDirState, inspect_data_dir};
 use skep_protocol::values::check;
+use skep_recovery::restore::LayoutSource;
 use tracing::{info, warn};
 
 use crate::again::start_again;
@@ -218,7 +219,7 @@ async fn restore_first(
         timeline_of_environment()?,
         "",
         false,
-        restore::layout_source(false)?,
+        restore::layout_source(LayoutSource::SingleBroker)?,
     )
     .await
 }

@@ -108,17 +108,20 @@ async fn restore_directory(
         timeline,
         nonce,
         dry_run,
-        layout_source(arguments.configured_layout)?,
+        layout_source(match arguments.configured_layout {
+            true => LayoutSource::Configuration,
+            false => LayoutSource::Automatic,
+        })?,
     )
     .await
 }
 
-/// What `--configured-layout` or its variable selects.
-pub fn layout_source(has_option: bool) -> Result<LayoutSource, Failure> {
+/// The given source, unless the variable of `--configured-layout` is set.
+pub fn layout_source(given: LayoutSource) -> Result<LayoutSource, Failure> {
     let value = std::env::var("ZEEBE_RESTORE_CONFIGURED_LAYOUT").unwrap_or_default();
     match &*value.trim().to_ascii_lowercase() {
-        "" | "false" if !has_option => Ok(LayoutSource::Automatic),
-        "" | "false" | "true" => Ok(LayoutSource::Configuration),
+        "" | "false" => Ok(given),
+        "true" => Ok(LayoutSource::Configuration),
         _ => Err(Failure::new(
             Code::Usage,
             format!("ZEEBE_RESTORE_CONFIGURED_LAYOUT is '{value}'; expected true or false"),

@@ -15,6 +15,8 @@ pub enum LayoutSource {
     /// The backup store, unless the configuration has new numbers.
     #[default]
     Automatic,
+    /// The same, if its layout has no other broker: nobody restores those.
+    SingleBroker,
     /// The configuration.
     Configuration,
     /// The caller, which has put it into effect. It is not compared with the store.
@@ -53,7 +55,11 @@ impl Facts<'_> {
             .iter()
             .map(|it| &it.layout)
             .max_by_key(|it| it.version);
-        let kept = last.filter(|it| source == LayoutSource::Automatic && self.continues(it));
+        let may_keep = |it: &Layout| {
+            source == LayoutSource::Automatic
+                || source == LayoutSource::SingleBroker && it.brokers == [self.node].into()
+        };
+        let kept = last.filter(|it| may_keep(it) && self.continues(it));
         let layout = kept.map(|it| it.clone().with_partitions(self.partitions));
         let result = layout.as_ref().unwrap_or(self.configured);
         let was_member = last.map_or_else(
@@ -173,6 +179,7 @@ mod tests {
             ([0, 1, 2], 0, 2, Automatic, configured),
             ([0, 1, 2], 2, 2, Automatic, None),
             ([0, 1, 2], 0, 1, Configuration, configured),
+            ([0, 1, 2], 0, 1, LayoutSource::SingleBroker, configured),
             ([0, 1, 3], 3, 3, Automatic, kept),
             ([0, 1, 3], 2, 3, Automatic, None),
             ([3, 4, 5], 4, 3, Automatic, kept),

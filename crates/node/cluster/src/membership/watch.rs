@@ -294,6 +294,8 @@ impl Membership {
 fn without_partitions(marker: RestoreMarker) -> RestoreMarker {
     RestoreMarker {
         partitions: Vec::new(),
+        // The cluster tells its present one.
+        layout: None,
         ..marker
     }
 }

@@ -96,7 +96,7 @@ fn say_layout(restored: &Restored, config: &BrokerConfig, request: &RestoreReque
     let layout = &restored.layout;
     let option = match request.layout {
         LayoutSource::Configuration => " --configured-layout",
-        LayoutSource::Automatic | LayoutSource::InEffect => "",
+        _ => "",
     };
     if let Some(difference) = &restored.layout_difference {
         warn!("{difference}");

@@ -250,7 +250,8 @@ fn a_forced_removal_continues_and_the_removed_do_no_harm() {
 #[test]
 fn unchanged_configurations_restore_a_scaled_cluster() {
     let mut first = Place::new(2);
-    let second = spares(&mut first, 1).remove(0);
+    let mut others = spares(&mut first, 2);
+    let second = others.remove(0);
     let brokers = [first.start(), begin(&second)];
     orders::deploy(&first);
     change(&first, "scale --brokers 2 --replicas 2 --partitions 3");
@@ -269,5 +270,8 @@ fn unchanged_configurations_restore_a_scaled_cluster() {
     await_ready(&first);
     await_ready(&second);
     assert_eq!(replicas(&first), [3, 3]);
+    let _added = begin(&others[0]);
+    change(&first, "scale --brokers 3 --replicas 3");
+    assert_eq!(replicas(&first), [3, 3, 3]);
     orders::each_once(&created, &first);
 }
