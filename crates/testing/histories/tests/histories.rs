@@ -98,11 +98,14 @@ fn brokers_that_replace_all_others_lack_nothing() {
     }
 }
 
-/// The only earlier broker is killed as soon as the new ones vote.
+/// A broker is killed while new ones replace the only earlier one.
 #[test]
 fn new_voters_report_no_empty_start() {
-    let trace = assert_passes("--seed=1023801242 --verbose");
-    assert!(trace.contains(r#"KillOne before {"operation":"PARTITION_JOIN""#));
+    // These seeds kill one broker, at a step that depends on the timing.
+    let mut traces = (37..400)
+        .step_by(18)
+        .map(|seed| assert_passes(&format!("--scenario=replacement --seed={seed} --verbose")));
+    assert!(traces.any(|it| it.contains(r#"KillOne before {"operation":"PARTITION_JOIN""#)));
 }
 
 #[test]
