@@ -348,7 +348,8 @@
     - {modify: p, terminateInstructions: [{elementInstanceKey: $element:spin}], user: mender}
     - count: {p TERMINATED: 2}
 
-- rule: A new user may read its own entry, and no other.
+- rule: A new user reads its own entry as the current user, and needs a grant for the others.
+  differs: Zeebe grants each new user READ on itself. In Skep nobody has a right that was not granted.
   settings: &harbour
     CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
     CAMUNDA_SECURITY_AUTHORIZATIONS_ENABLED: true
@@ -359,20 +360,8 @@
     - {post: users, username: abe, password: abe-password}
     - {get: users/admin, user: abe, status: 403}
     - {put: users/abe, name: Abe, user: abe, status: 403}
-    - {get: users/abe, user: abe, answer: {username: abe}}
-
-- rule: A new user finds itself in a search for users.
-  settings: *harbour
-  steps:
-    - {post: users, username: ari, password: ari-password}
-    - {post: users/search, user: ari, answer: {items: [{username: ari}]}}
-
-- rule: A user needs no stored grant to read its own entry.
-  differs: Zeebe creates one for each new user. In Skep earlier users have the right too.
-  settings: *harbour
-  steps:
-    - {post: users, username: bea, password: bea-password}
-    - count: {AUTHORIZATION CREATED: 0}
+    - {get: users/abe, user: abe, status: 403}
+    - {get: authentication/me, user: abe, answer: {username: abe}}
 
 - rule: An update of a user clears an empty name or address, and keeps an omitted one.
   differs: Zeebe clears omitted ones too. In Skep a new password does not erase them.

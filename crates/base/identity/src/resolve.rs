@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque, btree_map};
 
 use serde_json::Value;
-use skep_protocol::access::{Grants, IdSet, Permission, ResourceType, Rights};
+use skep_protocol::access::{Grants, IdSet, Rights};
 use skep_protocol::{ActorKind, Tenant};
 
 use crate::{ADMIN, Directory, Entry, Kind, claims};
@@ -130,7 +130,7 @@ impl Directory {
             .collect()
     }
 
-    /// The rights of a caller. Every user may read its own entry.
+    /// The rights of a caller.
     pub fn resolve(&self, principal: &Principal, checks: Checks) -> Rights {
         let memberships = self.memberships(principal);
         let ids = |kind| memberships.ids(kind).map(str::to_owned).collect();
@@ -140,16 +140,9 @@ impl Directory {
                 // Disabling tenant checks must not reveal the data of existing tenants.
                 false => IdSet::Only([Tenant::DEFAULT_ID.to_owned()].into()),
             },
-            grants: checks.authorizations.then(|| {
-                let mut grants = grants(memberships.authorizations());
-                if principal.kind == ActorKind::User
-                    && self.get(Kind::User, &principal.id).is_some()
-                {
-                    let readable = grants.by_id.entry((ResourceType::User, Permission::Read));
-                    readable.or_insert(IdSet::NONE).insert(&principal.id);
-                }
-                grants
-            }),
+            grants: checks
+                .authorizations
+                .then(|| grants(memberships.authorizations())),
             username: (principal.kind == ActorKind::User).then(|| principal.id.clone()),
             groups: ids(Kind::Group),
         }

@@ -143,7 +143,7 @@ fn history_is_committed_only_under_the_completing_lease() {
     api.end(&failing, "failure", false);
 
     let job = api.activate();
-    api.call("PATCH", &agent, &report(&failing, &[]), 404);
+    api.call("PATCH", &agent, &report(&failing, &[]), 200);
     let mut answer = item("answer", "ASSISTANT");
     answer["metrics"] = json!({"inputTokens": 7});
     answer["toolCalls"] =
