@@ -743,7 +743,7 @@ pub struct DeleteResourceResponse {
     /// The key of the request.
     #[prost(string, tag = "1")]
     pub resource_key: ::prost::alloc::string::String,
-    /// Never set: the history is deleted later, after the last instance has ended.
+    /// Not set for a process that still existed: its history is deleted after its last instance.
     #[prost(message, optional, tag = "2")]
     pub batch_operation: ::core::option::Option<BatchOperationCreatedResult>,
 }
@@ -921,7 +921,7 @@ pub struct TopologyResponse {
     pub replication_factor: i32,
     #[prost(string, tag = "5")]
     pub gateway_version: ::prost::alloc::string::String,
-    /// Empty, as in the REST API.
+    /// Empty at a node without the cluster record.
     #[prost(string, tag = "6")]
     pub cluster_id: ::prost::alloc::string::String,
 }
