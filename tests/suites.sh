@@ -75,6 +75,11 @@ obstacle_of() {
     haproxy) PATH=/usr/sbin:/usr/bin has haproxy || is_debian_like || missing+=(HAProxy) ;;
     nginx) PATH=/usr/sbin:/usr/bin has nginx || is_debian_like || has_conda || missing+=(nginx) ;;
     promtool) has promtool || is_debian_like || missing+=("Prometheus's promtool") ;;
+    # The campaign expects the behaviour of this release.
+    ceph)
+        grep -qsx VERSION_CODENAME=bookworm /etc/os-release || missing+=("Debian 12, for Ceph 16")
+        has python3 || missing+=(Python)
+        ;;
     disks)
         unshare --mount true 2>/dev/null || unshare --user --map-root-user --mount true 2>/dev/null ||
             missing+=("the right to mount a file system or to create a user namespace")
