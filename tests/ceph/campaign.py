@@ -261,7 +261,7 @@ def campaign(program: str, ledger: Ledger, directory: Path, cleanup: ExitStack) 
 
     copy = cluster("copy")
     copy.restore()
-    expect("the copy's isolation", lambda: "Isolated" in str(copy.health("problems")), True)
+    expect("the copy's isolation", lambda: "ISOLATED" in str(copy.health("conditions")), True)
     copy.expect_probe("active", 503)
     production.run("backup take --wait")
     check("a restored copy beside production", production, timelines=2)

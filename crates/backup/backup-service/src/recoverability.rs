@@ -99,7 +99,7 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
     if let Some(other) = current.filter(|_| !is_own && present.log.is_some()) {
         status.has_stopped = true;
         status.problem = Some(format!(
-            "Another cluster has taken the backup store over (timeline {}), so new work is not backed up. To take it back: POST /actuator/backupStore/takeOver",
+            "Another cluster has taken the backup store over (timeline {}), so new work is not backed up. To take it back, run 'skep backup choose'",
             other.number
         ));
         return status;

@@ -2,7 +2,6 @@
 
 mod activation;
 mod check;
-mod claim;
 mod continuity;
 mod encryption;
 pub mod key;
@@ -10,6 +9,7 @@ mod layouts;
 mod liveness;
 mod open;
 mod owner;
+mod peers;
 mod session;
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,9 +20,10 @@ use futures::StreamExt;
 use open::open_for_broker;
 use skep_backup::RetryPolicy;
 use skep_backup::history::refresh_caches;
-use skep_blob::{BlobError, BlobRef, GuardedStore, probe, refuse_if_sealed};
+use skep_blob::{BlobRef, GuardedStore, probe, refuse_if_sealed};
 use skep_config::{BackupStoreConfig, BrokerConfig};
 use skep_data_dir::{DataDirState, inspect_data_dir};
+use skep_ownership::Access;
 use skep_system::backoff::Backoff;
 use skep_system::clock::{now_ms, process_nonce};
 use tokio::time::timeout;
@@ -31,15 +32,14 @@ use tracing::{info, warn};
 use crate::error::SetupError;
 
 pub use activation::{StartingData, activate, timeline_name};
-pub use check::check_store;
-pub use claim::{Peers, line};
+pub use check::{check_store, check_store_owner, line};
 pub use continuity::Continuity;
 pub use encryption::watch_encryption;
 pub use key::read_key;
 pub use layouts::record_layouts;
 pub use open::{Purpose, open_blob_store, open_for_standby, open_keys, open_store};
-pub use owner::{OwnedStore, SinkRefusal, place};
-pub use session::Standing;
+pub use owner::{OwnedStore, place};
+pub use peers::{ClusterView, Peers};
 
 /// How long a broker without data waits for the store to report a wrong configuration.
 const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -89,10 +89,19 @@ pub async fn open_configured_store(
     {
         return Err(refused(store, reason));
     }
-    let cluster = (config.cluster_name.as_str(), config.cluster.size());
-    let mut owned = OwnedStore::new(Arc::clone(&opened), cluster, data, &found);
-    owned.can_rejoin = config.cluster.layout().replication_factor > 2;
-    let owned = Arc::new(owned.of_broker(config.node_id));
+    let broker = owner::Claimant {
+        cluster: &config.cluster_name,
+        cluster_size: config.cluster.size(),
+        can_rejoin: config.cluster.layout().replication_factor > 2,
+        node: config.node_id,
+        place: place(data),
+        directory: data,
+        marker: match &found {
+            DataDirState::Restored(marker) => Some(marker),
+            _ => None,
+        },
+    };
+    let owned = Arc::new(OwnedStore::new(Arc::clone(&opened), broker));
     Ok(Some(StoreOfBroker {
         blobs: Arc::new(GuardedStore::new(opened, owned.clone())),
         owned,
@@ -115,14 +124,6 @@ async fn blamed_configuration(store: &BackupStoreConfig) -> Option<String> {
     let answer = timeout(FIRST_ANSWER_TIMEOUT, store.list("probe").next()).await;
     let error = answer.ok()??.err()?;
     error.blames_configuration().then(|| error.to_string())
-}
-
-/// Rejects a store that belongs to a cluster with a different name than the configured one.
-pub async fn check_store_owner(store: &BlobRef, config: &BrokerConfig) -> Result<(), BlobError> {
-    let cluster = (config.cluster_name.as_str(), 1);
-    let (data, found) = (&config.data.directory, DataDirState::Empty);
-    let owned = OwnedStore::new(Arc::clone(store), cluster, data, &found);
-    owned.check_name().await
 }
 
 /// The last problem of the store, unless it has been resolved since.
@@ -170,10 +171,13 @@ impl StoreHealth {
 pub async fn look_after(store: StoreOfBroker) {
     let mut backoff = Backoff::new(PROBE_PAUSE_MIN, PROBE_PAUSE_MAX);
     for attempt in 0u64.. {
-        store.owned.decided().await;
-        let standing = store.owned.standing();
+        store
+            .owned
+            .await_permit(|it| it.state.is_decided() && !it.state.needs_choice())
+            .await;
+        let state = store.owned.permit().state;
         let nonce = format!("{:016x}-{attempt}", process_nonce());
-        let found = match store.owned.checked().await {
+        let found = match store.owned.require(Access::Read).await {
             Ok(()) => probe(&*store.blobs, &nonce).await,
             Err(error) => Err(error),
         };
@@ -216,10 +220,12 @@ pub async fn look_after(store: StoreOfBroker) {
                 }
             }
         }
-        // A new standing ends the pause.
+        // A new state ends the pause.
         let _ = timeout(
             backoff.advance(),
-            store.owned.await_standing(|now| now != standing),
+            store
+                .owned
+                .await_permit(|it| it.state.is_decided() && it.state != state),
         )
         .await;
     }
@@ -240,6 +246,7 @@ mod tests {
     use skep_blob::testkit::{Fault, FaultyBlobStore, Plan};
     use skep_blob::{BlobErrorKind, MemoryBlobStore};
 
+    use super::owner::tests::broker;
     use super::*;
 
     #[tokio::test(start_paused = true)]
@@ -248,13 +255,13 @@ mod tests {
         let memory = Arc::new(MemoryBlobStore::new());
         let blobs = Arc::new(FaultyBlobStore::new(memory, refuses));
         let data = tempfile::tempdir().unwrap();
-        let found = DataDirState::Empty;
-        let owned = OwnedStore::new(blobs.clone(), ("orders", 1), data.path(), &found);
+        let owned = broker(&(blobs.clone() as BlobRef), "orders", data.path(), None).await;
         let store = StoreOfBroker {
             blobs: blobs.clone(),
-            owned: Arc::new(owned),
+            owned: Arc::clone(&owned),
             health: Arc::default(),
         };
+        tokio::spawn(owned.run());
         let looks = tokio::spawn(look_after(store.clone()));
         while store.health.problem().is_none() {
             tokio::task::yield_now().await;
@@ -272,13 +279,13 @@ mod tests {
         let memory = Arc::new(MemoryBlobStore::new());
         let blobs = Arc::new(FaultyBlobStore::new(memory, fails));
         let data = tempfile::tempdir().unwrap();
-        let found = DataDirState::Empty;
-        let owned = OwnedStore::new(blobs.clone(), ("orders", 1), data.path(), &found);
+        let owned = broker(&(blobs.clone() as BlobRef), "orders", data.path(), None).await;
         let store = StoreOfBroker {
             blobs,
-            owned: Arc::new(owned),
+            owned: Arc::clone(&owned),
             health: Arc::default(),
         };
+        tokio::spawn(owned.run());
         let looks = tokio::spawn(look_after(store.clone()));
         tokio::time::sleep(PROBE_PAUSE_MAX * 20).await;
         assert!(store.health.problem().is_some());

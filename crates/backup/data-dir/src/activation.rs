@@ -31,6 +31,9 @@ pub struct Activation {
     /// The location of the backup store whose running owner this content is a copy of.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub isolated_from: Option<String>,
+    /// The cache of the ownership state in the cluster record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ownership: Option<skep_admin::Ownership>,
 }
 
 impl Activation {

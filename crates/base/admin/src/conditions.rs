@@ -112,6 +112,10 @@ kinds! {
         "'skep backup timeline' and the broker's /actuator/health have the details.";
     BackupsStopped, "BACKUPS_STOPPED", Critical,
         "Keep the volumes, which alone have the new work, and remove the cause that the condition BACKUP names.";
+    Isolated, "ISOLATED", Critical,
+        "If this cluster is the right one, run 'skep backup choose'. Otherwise stop it.";
+    Fork, "FORK", Warning,
+        "Run 'skep backup choose', which compares the branches first. Until then, a restore asks for one.";
     NoConditionalWrites, "NO_CONDITIONAL_WRITES", Notice,
         "For a standby, use a store with conditional writes; 'skep backup check-store' tests one.";
     Membership, "MEMBERSHIP", Warning,

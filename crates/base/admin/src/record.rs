@@ -50,6 +50,9 @@ pub struct ClusterRecord {
     /// The most recent changes that have ended, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub finished_changes: Vec<FinishedChange>,
+    /// The cluster's claim to its backup store, from feature level 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ownership: Option<crate::Ownership>,
 }
 
 impl ClusterRecord {

@@ -101,6 +101,12 @@ pub struct Overview {
     pub gaps: Vec<GapOverview>,
     /// Ranges and gaps before this time may be missing: the archive was not examined there.
     pub examined_since_ms: u64,
+    /// The branches of a fork that no operator has decided, the current one last.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fork: Vec<Branch>,
+    /// The last timeline of the answering broker's log, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub own_timeline: Option<u32>,
 }
 
 impl Overview {
@@ -141,6 +147,9 @@ pub struct TimelineOverview {
     pub branch_ms: Option<u64>,
     /// The backup that its restore began with.
     pub base_backup_id: Option<u64>,
+    /// The host and data directory of the broker that began it, if they are recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub place: Option<String>,
 }
 
 /// A completed backup.
@@ -188,4 +197,20 @@ pub struct GapOverview {
     pub reason: String,
     /// Whether the cause is a damaged object.
     pub damaged: bool,
+}
+
+/// One side of a fork.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Branch {
+    /// Its last timeline.
+    pub timeline: u32,
+    /// The host and data directory of the broker that began that, if they are recorded.
+    pub place: Option<String>,
+    /// When that began.
+    pub began_ms: u64,
+    /// Its newest restore point, if it has one.
+    pub newest_ms: Option<u64>,
+    /// The number of its records since the last restore point before the fork, if that is known.
+    pub records: Option<u64>,
 }

@@ -54,6 +54,9 @@ pub struct LogEvidence {
     pub epochs: Vec<LogMark>,
     /// Whether the cluster must begin a timeline before it writes.
     pub has_diverged: bool,
+    /// Whether it is nevertheless known to have all work in the store.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_all_work: bool,
 }
 
 /// A broker's relation to the backup store.
@@ -67,4 +70,52 @@ pub struct WriterStatus {
     pub is_isolated: bool,
     /// How its logs relate to those in the store.
     pub evidence: LogEvidence,
+    /// Its cache of the ownership state.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ownership: Option<Ownership>,
+    /// While it is not the undisputed owner: the first revision of the session that would be news.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub awaits_revision: Option<u64>,
+}
+
+/// What a cluster remembers of its claim to a backup store. Of two, the later revision counts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Ownership {
+    /// The location of the store.
+    pub store: String,
+    /// The revision of the writer session at which it was decided.
+    pub revision: u64,
+    /// The decision.
+    pub verdict: Verdict,
+}
+
+/// The last lasting decision about a cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum Verdict {
+    /// Its data directories were first used with this store.
+    New,
+    /// It has met a running owner with another log.
+    Rival,
+    /// It has met a running owner with the same log.
+    Clone,
+    /// It has had the writer session.
+    Writer,
+}
+
+impl Verdict {
+    /// Whether only an operator can give the cluster the store.
+    pub const fn is_isolated(self) -> bool {
+        matches!(self, Verdict::Rival | Verdict::Clone)
+    }
+}
+
+/// The part of a log in a fork.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum BranchMark {
+    /// No operator has chosen between it and the current log.
+    Open,
+    /// An operator has chosen another log.
+    Rejected,
 }

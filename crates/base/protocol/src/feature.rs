@@ -113,6 +113,8 @@ features! {
     RoutedBusinessIds = V5,
     /// The layouts of a cluster in its backup store.
     StoredLayouts = V5,
+/// The ownership state in the cluster record.
+RecordedOwnership = V5,
 }
 
 impl FeatureLevel {

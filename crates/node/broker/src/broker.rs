@@ -198,6 +198,9 @@ impl Broker {
     pub async fn settled(&self) {
         self.local.partitions.settled().await;
         self.apis.monitor.cleared().await;
+        if let Some(StoreOfBroker { owned, .. }) = &self.node.store {
+            owned.await_permit(|_| !owned.holds_commands()).await;
+        }
     }
 
     /// Waits until this broker must stop, because its data does not belong here, it lacks an
@@ -334,7 +337,7 @@ fn keep_session(node: &ManagedNode) -> JoinSet<()> {
         let (owned, membership) = (Arc::clone(&store.owned), Arc::clone(&node.membership));
         task.spawn(async move {
             membership.released().await;
-            owned.keep_session().await;
+            owned.run().await;
         });
     }
     task
@@ -378,9 +381,7 @@ fn managed(
 ) -> Arc<ManagedNode> {
     let (config, router) = (&shared.config, &shared.router);
     if let Some(store) = &store {
-        store
-            .owned
-            .meet_others(Arc::new(crate::store_peers::StorePeers(Arc::clone(router))));
+        crate::store_peers::connect(&store.owned, router, &shared.membership);
     }
     let in_place = in_place::start(config, router, identity);
     let owned = store.as_ref().map(|store| Arc::clone(&store.owned));

@@ -23,7 +23,7 @@ use skep_backup_service::operations::{
     BackupNode, CheckpointAnswer, KnownBackup, LatestCheckpoint,
 };
 use skep_backup_service::scheduler::settings::KeeperSettings;
-use skep_backup_service::store::{SinkRefusal, StoreOfBroker};
+use skep_backup_service::store::StoreOfBroker;
 use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
 use skep_cluster::exporters::ExporterControl;
@@ -38,6 +38,7 @@ use skep_consumers::exporters::Exporters;
 use skep_dispatch::{BrokerError, Brokers as _};
 use skep_log::LogStore;
 use skep_management::{Health, Node};
+use skep_ownership::State;
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
 use skep_protocol::{
     CheckpointId, CheckpointIntent, Command, FeatureLevel, Intent, Key, PartitionId, Position,
@@ -398,6 +399,7 @@ impl Node for ManagedNode {
             // A spare broker serves clients if it reaches its cluster.
             ready: is_listening
                 && !waits
+                && !self.site.holds_commands()
                 && partitions.iter().all(|one| partitions.is_ready(&one))
                 && (self.membership.is_member() || !self.router.nodes.brokers().is_empty()),
             alive: all.len() == 0 || all.any(|one| one.failure().is_none()),
@@ -415,14 +417,14 @@ impl Node for ManagedNode {
         let store = self.store.as_ref();
         let ownership = store.and_then(|store| store.owned.problem());
         let limitation = store.and_then(|store| store.health.limitation());
+        let state = store.map(|it| it.owned.permit().state);
+        let is_isolated = state.is_some_and(State::needs_choice);
+        let has_fork = store.is_some_and(|it| it.owned.fork().is_some());
         // A fenced site has no new work.
         let has_stopped = refusal.is_none()
-            && store.is_some_and(|store| {
-                matches!(
-                    store.owned.check_sinks(),
-                    Err(SinkRefusal::Isolated | SinkRefusal::Displaced)
-                ) || self.metrics.kept.have_backups_stopped()
-            });
+            && (is_isolated
+                || state == Some(State::Foreign)
+                || state.is_some() && self.metrics.kept.have_backups_stopped());
         let store = store.and_then(|store| store.health.problem());
         let store = store.or_else(|| self.metrics.kept.obstacle());
         let store = store.or_else(|| self.metrics.kept.recovery()?.problem);
@@ -432,7 +434,13 @@ impl Node for ManagedNode {
             .find_map(|one| one.counters.metrics.get()?.loss_problem(one.id, now_ms()));
         [
             Kind::Membership.each(self.membership.problems()),
-            Kind::Backup.each(ownership.into_iter().chain(store)),
+            Kind::Backup.each(ownership.into_iter().chain(store.filter(|_| !is_isolated))),
+            Kind::Isolated.each(is_isolated.then(|| {
+                "Commands are refused, because the backup store belongs to another cluster"
+                    .to_owned()
+            })),
+            Kind::Fork
+                .each(has_fork.then(|| "The history in the backup store has forked".to_owned())),
             Kind::BackupsStopped.each(has_stopped.then(|| {
                 "Backups have stopped: new work does not reach the backup store".to_owned()
             })),

@@ -18,8 +18,8 @@ impl Host for Primary {
         self.store.as_deref()
     }
 
-    fn branch(&self) {
-        self.continuity.branch();
+    fn branch(&self, has_all_work: bool) {
+        self.continuity.branch(has_all_work);
     }
 }
 

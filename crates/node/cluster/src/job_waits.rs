@@ -74,6 +74,7 @@ impl LocalPartitions {
         target.is_some_and(|target| target.inbox.admission.may_activate())
             && self.gate.accepts(partition)
             && self.fence.refusal().is_none()
+            && self.is_permitted()
     }
 
     /// Counts a waiter as a command of the partition that has claimed it.

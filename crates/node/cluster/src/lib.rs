@@ -20,6 +20,7 @@ pub mod metrics;
 pub mod monitor;
 pub mod partition;
 pub mod peers;
+mod permit;
 pub mod record;
 mod remote_waits;
 pub mod request_kind;

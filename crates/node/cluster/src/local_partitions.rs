@@ -76,6 +76,8 @@ pub struct LocalPartitions {
     pub gate: Gate,
     limits: FlowControl,
     leaves: AtomicBool,
+    /// The permit of the backup store, if the broker has one.
+    pub permit: OnceLock<tokio::sync::watch::Receiver<skep_ownership::Permit>>,
 }
 
 impl LocalPartitions {
@@ -98,6 +100,7 @@ impl LocalPartitions {
             rights: RightsCache::default(),
             waits_sent: Semaphore::new(WAITS_SENT_MAX),
             identity_gate: OnceLock::new(),
+            permit: OnceLock::new(),
             fence: SiteFence::default(),
             gate: Gate::default(),
             leaves: AtomicBool::new(false),
@@ -130,6 +133,9 @@ impl LocalPartitions {
             return Err(BrokerError::PartitionLeaderMismatch { partition });
         };
         self.fence.admit()?;
+        if !self.is_permitted() {
+            Box::pin(self.await_permit(partition, &command)).await?;
+        }
         // The sender has learned of a higher level before this node. It retries, so that the
         // command follows the barrier in this partition's log.
         let level = self.partitions.view.feature_level();

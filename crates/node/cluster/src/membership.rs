@@ -23,7 +23,7 @@ use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use skep_admin::members::MemberStatus;
 use skep_admin::{Reply, RequestError};
-use skep_backup_service::store::{OwnedStore, Standing};
+use skep_backup_service::store::OwnedStore;
 use skep_config::BrokerConfig;
 use skep_data_dir::{EmptyStart, RestoreMarker, Stage, Switch};
 use skep_protocol::{NodeId, PartitionId};
@@ -61,7 +61,7 @@ pub trait Host: Send + Sync {
     }
 
     /// Makes keys jump, and begins a timeline, before the broker next leads.
-    fn branch(&self) {}
+    fn branch(&self, _has_all_work: bool) {}
 }
 
 /// Why the broker has to stop.
@@ -205,7 +205,7 @@ impl Membership {
             is_isolated: self
                 .host
                 .store()
-                .is_some_and(|it| it.standing() == Standing::Isolated),
+                .is_some_and(|it| it.permit().state.needs_choice()),
             connected: self
                 .connected()
                 .into_iter()
@@ -237,7 +237,7 @@ impl Membership {
 
     /// The report with what must be read from the disk, which health probes must not wait for.
     fn full_report(&self) -> Report {
-        let writer = self.host.store().and_then(OwnedStore::writer_status);
+        let writer = self.host.store().map(OwnedStore::writer_status);
         Report {
             is_writer: writer.is_some_and(|it| it.is_member),
             store_owner: places(&self.config).store_owner(),
@@ -304,7 +304,9 @@ impl Membership {
             Request::Report => {}
             Request::AcceptEmptyStart => self.advance_empty_start(EmptyStart::Accepted),
             // The others have no log to branch from, and cannot be elected first.
-            Request::Branch if self.report().content == Content::Used => self.host.branch(),
+            Request::Branch if self.report().content == Content::Used => {
+                self.host.branch(self.has_stored_work().await)
+            }
             Request::Branch => {}
             Request::Recover { partitions, term } => {
                 self.recover_record().await;
@@ -346,7 +348,11 @@ impl Membership {
         let mut problems = Vec::from_iter(self.losses().iter().map(quorum::describe));
         problems.extend(
             self.hold()
-                .or_else(|| self.empty_start_problem())
+                .or_else(|| self.slow_contacts())
+                .or_else(|| {
+                    self.empty_start_problem()
+                        .filter(|_| !self.report().is_isolated)
+                })
                 .filter(|_| self.is_member()),
         );
         for (broker, _) in reports.iter().filter(|(_, it)| it.has_diverged) {

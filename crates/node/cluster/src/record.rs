@@ -12,7 +12,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use skep_admin::{Reply, RequestError};
+use skep_admin::{Ownership, Reply, RequestError};
 use skep_config::{BrokerConfig, Layout};
 use skep_consumers::exporters::Exporters;
 use skep_data_dir::{DataDir, is_rollback_expected};
@@ -177,7 +177,21 @@ impl RecordService {
         let timeline = view
             .leads(PartitionId(1))
             .then(|| self.exporters.timeline());
+        let claim = self.exporters.store().and_then(|it| it.ownership());
+        let claim = claim.filter(|it| {
+            timeline.is_some() && it.revision > 0 && level.supports(Feature::RecordedOwnership)
+        });
         let edit = |record: &mut ClusterRecord| {
+            // A later revision alone changes no decision, and is not worth a version.
+            let is_recorded = |new: &Ownership| {
+                record
+                    .ownership
+                    .iter()
+                    .any(|it| (&it.store, it.verdict) == (&new.store, new.verdict))
+            };
+            if !claim.iter().all(is_recorded) {
+                record.ownership.clone_from(&claim);
+            }
             record.led_partitions.extend(&led);
             if let Some(member) = record.members.get_mut(&node) {
                 member.zone.clone_from(&self.config.cluster.zone);

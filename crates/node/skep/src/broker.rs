@@ -158,7 +158,9 @@ pub async fn run_configured(
     match (exit, interruption) {
         (Some(NodeExit::Unfit(reason)), _) => Err(Failure::new(Code::Start, reason)),
         (Some(NodeExit::Failed(error)), _) => Err(error.into()),
-        (Some(NodeExit::Restart), None) => start_again().map(|never| match never {}),
+        (Some(NodeExit::Restart), None) if !interrupts.release()? => {
+            start_again().map(|never| match never {})
+        }
         (None, Some(signal)) if is_primary => Err(Failure::new(
             Code::Internal,
             format!(

@@ -1,8 +1,12 @@
 //! SIGTERM, SIGINT and SIGHUP.
 
 use std::io::IsTerminal;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use signal_hook::consts::{SIGINT, SIGTERM};
+use signal_hook::flag;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::Instant;
 
@@ -18,12 +22,19 @@ pub struct Interrupts {
     interrupt: Signal,
     hangup: Option<Signal>,
     latest: Option<Instant>,
+    /// Set by the signal handler itself, before any task runs.
+    is_requested: Arc<AtomicBool>,
 }
 
 impl Interrupts {
     /// Handles the signals from now on; otherwise they would end the process at once.
     pub fn listen() -> Result<Interrupts, Failure> {
+        let is_requested = Arc::new(AtomicBool::new(false));
+        for number in [SIGTERM, SIGINT] {
+            flag::register(number, Arc::clone(&is_requested)).map_err(failed)?;
+        }
         Ok(Interrupts {
+            is_requested,
             terminate: listen(SignalKind::terminate())?,
             interrupt: listen(SignalKind::interrupt())?,
             hangup: None,
@@ -37,6 +48,16 @@ impl Interrupts {
             self.hangup = Some(listen(SignalKind::hangup())?);
         }
         Ok(())
+    }
+
+    /// Makes later signals end the process, and returns whether one has come already. A signal that is
+    /// only noted would be lost when the program replaces itself.
+    pub fn release(&self) -> Result<bool, Failure> {
+        for number in [SIGTERM, SIGINT] {
+            flag::register_conditional_shutdown(number, 0, Arc::new(true.into()))
+                .map_err(failed)?;
+        }
+        Ok(self.is_requested.load(Ordering::SeqCst))
     }
 
     /// Waits for the next request to stop and returns its signal.
@@ -56,8 +77,11 @@ impl Interrupts {
 }
 
 fn listen(kind: SignalKind) -> Result<Signal, Failure> {
-    signal(kind)
-        .map_err(|error| Failure::new(Code::Internal, format!("listen for signals: {error}")))
+    signal(kind).map_err(failed)
+}
+
+fn failed(error: impl std::fmt::Display) -> Failure {
+    Failure::new(Code::Internal, format!("listen for signals: {error}"))
 }
 
 fn ignores_hangup() -> bool {

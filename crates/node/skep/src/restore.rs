@@ -40,11 +40,10 @@ pub async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
             point,
             restore_identity,
             cluster,
-        } => {
-            Cluster::new(cluster)?
-                .restore(&point, restore_identity)
-                .await
-        }
+        } => Cluster::new(cluster)?
+            .restore(&point, restore_identity)
+            .await
+            .map(drop),
         RestoreCommand::Undo {
             restore,
             restore_identity,

@@ -8,9 +8,10 @@ use http::{Method, StatusCode};
 use indicatif::HumanBytes;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use skep_admin::members::ClusterStatus;
 use skep_admin::{
-    Backup, BackupState, BrokerProgress, PartStage, PreviousData, ResolvedTarget, RestoreCheck,
-    RestoreProgress,
+    Backup, BackupState, BrokerProgress, PartStage, PreviousData, RecoveryStatus, ResolvedTarget,
+    RestoreCheck, RestoreProgress,
 };
 use tokio::time::{Instant, sleep, timeout};
 
@@ -69,12 +70,12 @@ impl Cluster {
         self.call(Method::GET, KEPT, None).await
     }
 
-    /// Restores the cluster in place.
+    /// Restores the cluster in place. Returns false if it was not asked to change anything.
     pub async fn restore(
         &self,
         point: &PointArguments,
         restore_identity: bool,
-    ) -> Result<(), Failure> {
+    ) -> Result<bool, Failure> {
         let mut wanted = match point.choice()? {
             RestoreChoice::Newest => json!({"to": "now"}),
             RestoreChoice::At { time, .. } => json!({"to": time.to_string()}),
@@ -116,10 +117,12 @@ impl Cluster {
 
     /// Undoes an in-place restore.
     pub async fn undo(&self, id: &str, restore_identity: bool) -> Result<(), Failure> {
-        self.switch(json!({ "undo": id }), restore_identity).await
+        self.switch(json!({ "undo": id }), restore_identity)
+            .await
+            .map(drop)
     }
 
-    async fn switch(&self, mut wanted: Value, restore_identity: bool) -> Result<(), Failure> {
+    async fn switch(&self, mut wanted: Value, restore_identity: bool) -> Result<bool, Failure> {
         if restore_identity {
             wanted["restoreIdentity"] = true.into();
         }
@@ -135,10 +138,11 @@ impl Cluster {
             ))?;
         }
         if self.arguments.dry_run {
-            return output::print_line(format_args!("Dry run: nothing was changed."));
+            return output::print_line(format_args!("Dry run: nothing was changed."))
+                .map(|()| false);
         }
         if !is_consented(&self.arguments.consent, "Restore the cluster?")? {
-            return output::print_line(format_args!("Nothing was changed."));
+            return output::print_line(format_args!("Nothing was changed.")).map(|()| false);
         }
         wanted["dryRun"] = false.into();
         if let ResolvedTarget::Undo { before } = &preview.back_to {
@@ -150,7 +154,7 @@ impl Cluster {
         let id = begun["restoreId"].as_str().unwrap_or_default();
         let kept_bytes = tokio::select! {
             ended = self.until_ended(id) => ended?,
-            _ = interrupts.next() => return self.cancel(id).await,
+            _ = interrupts.next() => return self.cancel(id).await.map(|()| false),
         };
         let undo = match restore_identity {
             true => "skep restore undo --restore-identity",
@@ -162,7 +166,8 @@ impl Cluster {
              skep restore discard-previous         deletes it",
             target(&preview.back_to),
             HumanBytes(kept_bytes),
-        ))
+        ))?;
+        Ok(true)
     }
 
     /// Waits until all brokers run with the restored data; returns the size of the previous data.
@@ -241,34 +246,57 @@ impl Cluster {
     }
 }
 
+/// What the management API adds to `skep status`.
+#[derive(Default)]
+pub struct StatusDetails {
+    /// Lines for the operator.
+    pub notes: Vec<String>,
+    /// What can be restored, if the API has answered.
+    pub recovery: Option<Result<RecoveryStatus, Failure>>,
+    /// The brokers' votes.
+    pub cluster: Option<ClusterStatus>,
+}
+
 /// The data that restores have kept, and the recovery status, if a management API beside the gateway
 /// answers at once. The status may then take as long as the timeout of the backup store. A site that
 /// is not the primary has its lag and problems instead.
-pub async fn status_lines(gateway: &str, tls: &TlsArguments, is_primary: bool) -> Vec<String> {
+pub async fn status_details(gateway: &str, tls: &TlsArguments, is_primary: bool) -> StatusDetails {
     let host = gateway.rsplit("//").next().unwrap_or_default();
     let is_here = ["127.0.0.1", "localhost", "[::1]"];
     let is_here = is_here.iter().any(|own| host.starts_with(own));
     let address = match env::var("SKEP_MANAGEMENT") {
         Ok(address) => address,
         Err(_) if is_here => MANAGEMENT.to_owned(),
-        Err(_) => return Vec::new(),
+        Err(_) => return StatusDetails::default(),
     };
     let Ok(management) = Management::new(&address, tls) else {
-        return Vec::new();
+        return StatusDetails::default();
     };
     if !is_primary {
         let lines = timeout(STATUS_TIMEOUT, standby::inactive_lines(&management)).await;
-        return lines.ok().flatten().unwrap_or_default();
+        return StatusDetails {
+            notes: lines.ok().flatten().unwrap_or_default(),
+            ..StatusDetails::default()
+        };
     }
     let answer = timeout(STATUS_TIMEOUT, management.call(Method::GET, KEPT, None)).await;
     let (Ok(Ok((_, body))), Ok(api)) = (answer, Api::new(&address, tls)) else {
-        return Vec::new();
+        return StatusDetails::default();
     };
     let kept: Vec<PreviousData> = serde_json::from_slice(&body).unwrap_or_default();
-    let (recovery, exporters) =
-        tokio::join!(api.recovery(), crate::exporters::status_lines(&management));
+    let (recovery, exporters, cluster) = tokio::join!(
+        api.recovery(),
+        crate::exporters::status_lines(&management),
+        management.call(Method::GET, "/actuator/cluster/status", None)
+    );
     let lines = kept.iter().map(kept_line).chain(recovery_line(&recovery));
-    lines.chain(exporters).collect()
+    StatusDetails {
+        notes: lines.chain(exporters).collect(),
+        recovery: Some(recovery),
+        cluster: cluster
+            .ok()
+            .and_then(|(_, body)| serde_json::from_slice(&body).ok()),
+    }
 }
 
 fn read(body: &Bytes) -> Value {

@@ -94,3 +94,17 @@ impl Acceptor {
         })
     }
 }
+
+/// The granted votes of one phase.
+#[derive(Default)]
+pub(crate) struct Tally(pub Vec<Option<Proposal>>);
+
+impl Tally {
+    /// Once a majority has voted: the latest proposal that any of it had accepted.
+    pub fn result(&self, majority: usize) -> Option<Option<&Proposal>> {
+        (self.0.len() >= majority).then(|| self.0.iter().flatten().max_by_key(|it| it.ballot))
+    }
+}
+
+#[cfg(test)]
+mod model_tests;

@@ -66,6 +66,8 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_
             Presence::Member | Presence::Waiting => {}
         }
         let dialled = dial(&shared, &address).await;
+        // A timeout does not show that no broker is there.
+        let is_slow = matches!(dialled, Err(Refusal::Slow));
         if is_contact && matches!(dialled, Err(Refusal::Mismatch(Mismatch::Taken(_), _))) {
             is_awaited = true;
             shared.peers.set_presence(Presence::Waiting);
@@ -99,7 +101,7 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_
                 backoff.advance();
             }
         }
-        (is_contact, attempt) = (false, None);
+        (is_contact, attempt) = (false, attempt.filter(|_| is_slow));
         sleep(backoff.pause()).await;
     }
 }

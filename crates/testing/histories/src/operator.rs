@@ -7,7 +7,7 @@ use skep_system::clock::now_ms;
 
 use crate::checks::restorer::NEWEST;
 use crate::operations::volumes::erase;
-use crate::violation::{Check, eventually};
+use crate::violation::{Check, ensure, eventually};
 use crate::world::World;
 
 /// How long the operator lets a cluster try by itself.
@@ -19,8 +19,13 @@ const REMEDIES: [(&str, &str); 3] = [
         "skep cluster accept-empty",
         "/actuator/cluster/acceptEmptyStart",
     ),
-    ("backupStore/takeOver", "/actuator/backupStore/takeOver"),
+    ("skep backup choose", "/actuator/backupStore/takeOver"),
 ];
+
+/// Data that was set aside is only reported.
+fn advises(text: &str, command: &str) -> bool {
+    text.contains(command) && !text.contains("was set aside")
+}
 
 impl World {
     /// Waits for a condition, restarting brokers that exit. After a disaster, it also follows the
@@ -42,17 +47,29 @@ impl World {
         result.inspect_err(|_| println!("    health: {:#?}", self.primary.problems()))
     }
 
+    /// Runs the commands that health names, until it names none: each has to help.
+    pub fn follow_all_advice(&mut self) -> Check {
+        eventually(|| {
+            self.primary.supervise()?;
+            self.follow_advice();
+            let mut left = self.primary.problems();
+            left.retain(|text| REMEDIES.iter().any(|(advice, _)| advises(text, advice)));
+            ensure!(left.is_empty(), "advice", "health still says {left:?}");
+            Ok(())
+        })
+    }
+
     /// Sends the first remedy that succeeds to a broker that advises it.
-    pub fn follow_advice(&mut self) -> bool {
+    fn follow_advice(&mut self) -> bool {
         let site = &self.primary;
         let problems = Vec::from_iter(site.running().map(|at| (at, site.problems_of(at))));
         self.incident
             .reports
             .extend(problems.iter().flat_map(|(_, all)| all.clone()));
         let follow = |advice: &str, path: &str, body: Value| {
-            // Data that was set aside is only reported.
-            let advises = |text: &String| text.contains(advice) && !text.contains("was set aside");
-            let mut advisers = problems.iter().filter(|(_, all)| all.iter().any(advises));
+            let mut advisers = problems
+                .iter()
+                .filter(|(_, all)| all.iter().any(|it| advises(it, advice)));
             advisers.any(|(broker, _)| {
                 let response = site.management(*broker).post(path, &body);
                 println!(

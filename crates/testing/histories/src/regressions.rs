@@ -99,6 +99,26 @@ const PLAIN: &[&[Operation]] = &[
         ),
         Replace([Intact, RestoredAgain, Intact]),
     ],
+    // A test during maintenance does not take production's backups.
+    &[
+        TestDuringMaintenance {
+            origin: Origin::Backup,
+            keeps_running: false,
+        },
+        TestDuringMaintenance {
+            origin: Origin::Clone,
+            keeps_running: true,
+        },
+        Backup,
+        Age { hours: 2 },
+    ],
+    // A cluster does not take its own minority for a running owner.
+    &[
+        ChangeAddresses,
+        PartitionNetwork {
+            restarts: [false, true, true],
+        },
+    ],
 ];
 
 /// The store fails when one of these operations changes its history.

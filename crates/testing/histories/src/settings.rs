@@ -36,6 +36,8 @@ pub struct Settings {
     pub delay_ms: u64,
     pub lease: bool,
     pub drill: bool,
+    /// Whether the brokers have a file exporter.
+    pub exports: bool,
 }
 
 /// The size of a cluster. Each partition has up to three replicas.

@@ -36,6 +36,8 @@ pub struct Site {
     addresses: Vec<SocketAddr>,
     /// Those of another site, in place of its own.
     pub foreign_contacts: Option<String>,
+    /// The offset of the port at which brokers that start from now on listen for each other.
+    pub internal_port: u16,
     processes: Vec<Option<Box<dyn Process>>>,
 }
 
@@ -56,6 +58,7 @@ impl Site {
             directory: directory.to_owned(),
             addresses: addresses.collect::<Check<_>>()?,
             foreign_contacts: None,
+            internal_port: INTERNAL,
             processes: slots.map(|_| None).collect(),
         })
     }
@@ -70,6 +73,26 @@ impl Site {
 
     pub fn volume(&self, broker: usize) -> PathBuf {
         self.directory.join(format!("volume-{}.{broker}", self.id))
+    }
+
+    fn exports(&self, broker: usize) -> PathBuf {
+        self.directory.join(format!("exports-{}.{broker}", self.id))
+    }
+
+    /// The orders in the files of its exporters.
+    pub fn exported(&self) -> Check<Orders> {
+        let (mut paths, mut found) = (
+            Vec::from_iter(self.brokers().map(|it| self.exports(it))),
+            Orders::new(),
+        );
+        while let Some(path) = paths.pop() {
+            if path.is_dir() {
+                paths.extend(std::fs::read_dir(path)?.flatten().map(|it| it.path()));
+            } else if path.is_file() {
+                found.extend(tags(&std::fs::read(path)?));
+            }
+        }
+        Ok(found)
     }
 
     fn address(&self, broker: usize, offset: u16) -> SocketAddr {
@@ -107,7 +130,7 @@ impl Site {
         let count = self
             .configured
             .map_or(self.brokers().end, |_| self.processes.len());
-        let all = (0..count).map(|at| self.address(at, INTERNAL).to_string());
+        let all = (0..count).map(|at| self.address(at, self.internal_port).to_string());
         Vec::from_iter(all).join(",")
     }
 
@@ -132,7 +155,10 @@ impl Site {
             ),
             ("ZEEBE_BROKER_NETWORK_HOST", host()),
             ("ZEEBE_BROKER_NETWORK_ADVERTISEDHOST", host()),
-            ("ZEEBE_BROKER_NETWORK_INTERNALAPI_PORT", port(INTERNAL)),
+            (
+                "ZEEBE_BROKER_NETWORK_INTERNALAPI_PORT",
+                port(self.internal_port),
+            ),
             ("ZEEBE_BROKER_GATEWAY_NETWORK_PORT", port(0)),
             ("MANAGEMENT_SERVER_ADDRESS", host()),
             ("MANAGEMENT_SERVER_PORT", port(MANAGEMENT)),
@@ -148,8 +174,19 @@ impl Site {
             partitions,
             ..self.settings
         };
-        own.map(|(name, value)| (name.to_owned(), value))
-            .into_iter()
+        let exporter = [
+            (
+                "ZEEBE_BROKER_EXPORTERS_FILE_CLASSNAME",
+                "JsonLinesExporter".to_owned(),
+            ),
+            (
+                "ZEEBE_BROKER_EXPORTERS_FILE_ARGS_DIRECTORY",
+                self.exports(broker).display().to_string(),
+            ),
+        ];
+        own.into_iter()
+            .chain(exporter.into_iter().filter(|_| settings.exports))
+            .map(|(name, value)| (name.to_owned(), value))
             .chain(settings.variables())
             .collect()
     }

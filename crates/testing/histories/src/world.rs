@@ -72,6 +72,8 @@ pub struct World {
     pub exposed: Orders,
     pub faults: Faults,
     pub incident: Incident,
+    /// Two seeds in five add forks, network partitions and exporters, and draw them often.
+    pub stresses_ownership: bool,
     sites: u8,
 }
 
@@ -84,7 +86,11 @@ impl World {
         settings: Option<Settings>,
     ) -> Check<World> {
         let mut random = SmallRng::seed_from_u64(seed);
-        let settings = settings.unwrap_or_else(|| random_settings(&mut random));
+        let stresses_ownership = seed % 5 >= 3;
+        let settings = settings.unwrap_or_else(|| Settings {
+            exports: stresses_ownership,
+            ..random_settings(&mut random)
+        });
         println!("seed {seed}: {settings:?}");
         Ok(World {
             runtime: tokio::runtime::Builder::new_multi_thread()
@@ -116,6 +122,7 @@ impl World {
             faults: Faults::default(),
             incident: Incident::default(),
             sites: 1,
+            stresses_ownership,
             random,
             platform,
         })
@@ -171,6 +178,7 @@ impl World {
             );
         }
         self.check_store()?;
+        self.check_exports()?;
         self.check_standby()
     }
 
@@ -295,10 +303,34 @@ impl World {
             })?;
         }
         if self.incident.may_lose {
-            self.follow_advice();
+            self.follow_all_advice()?;
             self.check_promises()?;
         }
+        let history = self.recorded()?.history;
+        // Damage may remove the revision with a choice.
+        if self.faults.mixed || self.faults.history_damage {
+            return self.follow_all_advice();
+        }
+        ensure!(
+            history.open_branches().next().is_none(),
+            "fork",
+            "a fork is open: {history:?}"
+        );
         Ok(())
+    }
+
+    /// Whatever has happened, the exporters continue with the newest order.
+    fn check_exports(&mut self) -> Check {
+        self.attend(|World { primary, .. }| {
+            let newest = primary.orders.last().filter(|_| primary.settings.exports);
+            let exported = primary.exported()?;
+            ensure!(
+                newest.is_none_or(|it| exported.contains(it)),
+                "exported",
+                "{exported:?} lacks {newest:?}"
+            );
+            Ok(())
+        })
     }
 
     /// In the end, all promises hold, and every instance continues exactly once.

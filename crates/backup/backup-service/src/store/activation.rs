@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use skep_admin::{Ownership, Verdict};
 use skep_backup::history::{Recorded, key_ceiling, next_key_floor};
 use skep_backup::testkit::Bug;
 use skep_backup::{BackupError, ChunkHash, RetryPolicy};
@@ -38,6 +39,7 @@ pub(super) fn blank(marker: Option<&RestoreMarker>, is_first_run: bool) -> Activ
         timelines: Default::default(),
         evidence: None,
         isolated_from: None,
+        ownership: None,
     }
 }
 
@@ -97,6 +99,11 @@ pub async fn activate(
     {
         activation.key_floor = next_key_floor(ceiling, process_nonce());
     }
+    activation.ownership = store.filter(|_| data.is_first_run).map(|store| Ownership {
+        store: store.location(),
+        revision: 0,
+        verdict: Verdict::New,
+    });
     if Bug::KeysReused.is_planted() {
         activation.key_floor = 0;
     }

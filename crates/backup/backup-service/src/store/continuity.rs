@@ -1,5 +1,5 @@
 //! Decides whether a broker's logs continue those in the backup store, and when its keys jump:
-//! `docs/internals/store-ownership.md`.
+//! `docs/guides/backup/ownership.md`.
 //!
 //! **Invariants**
 //! - A new leader never waits for the store. It compares with what the broker has read before.
@@ -11,10 +11,11 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use skep_admin::{LogEvidence, LogMark};
+use skep_admin::{LogEvidence, LogMark, Ownership, Verdict};
 use skep_backup::history::{KEY_COUNTER_STEP, Tips, next_key_counter, next_key_floor};
 use skep_backup::testkit::Bug;
 use skep_data_dir::Activation;
+use skep_ownership::Comparison;
 use skep_partition::EpochStart;
 use skep_protocol::PartitionId;
 use skep_system::clock::process_nonce;
@@ -56,13 +57,20 @@ struct State {
 }
 
 impl State {
+    /// Notes a divergence, and returns whether there was one before.
+    fn diverge(&mut self, has_all_work: bool) -> bool {
+        let evidence = &mut self.evidence;
+        evidence.has_all_work = has_all_work && (evidence.has_all_work || !evidence.has_diverged);
+        std::mem::replace(&mut evidence.has_diverged, true)
+    }
+
     /// Notes whether the beginning of an epoch contradicts the store.
     fn compare(&mut self, epoch: &LogMark, follows_tips: bool) {
         let conflicts = |tips: &Tips| tips.contradict(epoch) || follows_tips && tips.reach(epoch);
         if !self.tips.as_ref().is_some_and(conflicts) {
             return;
         }
-        if !std::mem::replace(&mut self.evidence.has_diverged, true) {
+        if !self.diverge(false) {
             warn!(
                 partition = epoch.partition,
                 "the data directory is older than the backups. The later work stays restorable: see 'skep backup timeline'"
@@ -142,12 +150,12 @@ impl Continuity {
         self.change(|state| self.jump(state));
     }
 
-    /// Declares that the cluster has lost committed work. Keys jump at once. With a store, a
+    /// Declares that the cluster may have lost committed work. Keys jump at once. With a store, a
     /// timeline begins before the next write.
-    pub fn branch(&self) {
+    pub fn branch(&self, has_all_work: bool) {
         self.change(|state| {
             state.led_before_loss = state.led.clone();
-            if std::mem::replace(&mut state.evidence.has_diverged, true) {
+            if state.diverge(has_all_work) {
                 self.jump(state);
             }
         });
@@ -156,7 +164,7 @@ impl Continuity {
 
     /// The same, unless the cluster has left this log already.
     pub fn branch_from(&self, log: &str) {
-        self.change(|state| state.evidence.has_diverged |= state.evidence.log == log);
+        self.change(|state| state.evidence.log == log && state.diverge(false));
         self.changed.notify_one();
     }
 
@@ -280,7 +288,9 @@ impl Continuity {
     pub(super) fn hear(&self, other: &LogEvidence) {
         self.change(|state| {
             if other.log == state.evidence.log {
-                state.evidence.has_diverged |= other.has_diverged;
+                if other.has_diverged {
+                    state.diverge(other.has_all_work);
+                }
                 for epoch in &other.epochs {
                     state.compare(epoch, false);
                 }
@@ -307,14 +317,27 @@ impl Continuity {
         self.changed.notify_one();
     }
 
-    /// Records the store whose running owner this broker has met, or forgets it.
-    pub(super) fn set_isolated_from(&self, location: Option<String>) {
+    /// Caches the ownership state. An isolated copy must not assign the keys of its original.
+    pub(super) fn set_ownership(&self, ownership: Ownership) {
         self.change(|state| {
-            if location.is_some() && !state.has_jumped {
+            let is_isolated = ownership.verdict.is_isolated();
+            if is_isolated && !state.has_jumped {
                 self.jump(state);
             }
-            state.activation.isolated_from = location;
+            state.activation.isolated_from = is_isolated.then(|| ownership.store.clone());
+            state.activation.ownership = Some(ownership);
         });
+    }
+
+    /// Release 0.2.0 recorded only an isolation.
+    pub(super) fn ownership(&self) -> Option<Ownership> {
+        let activation = &self.state().activation;
+        let earlier = activation.isolated_from.clone().map(|store| Ownership {
+            store,
+            revision: 0,
+            verdict: Verdict::Clone,
+        });
+        activation.ownership.clone().or(earlier)
     }
 
     /// The keys that the log had earlier in this run.
@@ -334,13 +357,13 @@ impl Continuity {
         self.state().evidence.has_diverged
     }
 
-    /// Whether the logs were compared with the store, and continue it.
-    pub(super) fn is_verified(&self) -> bool {
+    pub(super) fn comparison(&self) -> Comparison {
         let state = self.state();
-        state.tips.is_some() && !state.evidence.has_diverged
-    }
-
-    pub(super) fn has_led(&self) -> bool {
-        !self.state().led.is_empty()
+        match (state.evidence.has_diverged, state.evidence.has_all_work) {
+            (true, true) => Comparison::Recovered,
+            (true, false) => Comparison::Diverged,
+            (false, _) if state.tips.is_none() => Comparison::Pending,
+            (false, _) => Comparison::Continuous,
+        }
     }
 }

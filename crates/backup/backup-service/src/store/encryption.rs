@@ -4,6 +4,7 @@ use std::sync::PoisonError;
 use std::time::Duration;
 
 use skep_blob::{BlobError, BlobErrorKind, refuse_plain_writes};
+use skep_ownership::Access;
 use skep_protocol::{Feature, FeatureLevel};
 use tracing::{info, warn};
 
@@ -74,7 +75,8 @@ async fn check(
     };
     sealed.refresh_keys().await?;
     // The owner may be another cluster, with an earlier release.
-    if !level.supports(Feature::RandomDataKeys) || store.owned.checked().await.is_err() {
+    if !level.supports(Feature::RandomDataKeys) || store.owned.require(Access::Read).await.is_err()
+    {
         return Ok(None);
     }
     match sealed.upgrade_keys().await {
@@ -99,10 +101,9 @@ mod tests {
     use skep_blob::{
         BlobRef, MasterKey, MemoryBlobStore, SealedStore, add_key, has_derived_data_key, remove_key,
     };
-    use skep_data_dir::DataDirState;
 
     use super::*;
-    use crate::store::owner::OwnedStore;
+    use crate::store::owner::tests::broker;
 
     #[tokio::test(start_paused = true)]
     async fn keys_follow_the_level_and_a_removed_one_is_reported() {
@@ -122,15 +123,10 @@ mod tests {
             .unwrap();
         let blobs: BlobRef = Arc::new(SealedStore::new(plain.clone(), old.clone()));
         let data = tempfile::tempdir().unwrap();
-        let owned = OwnedStore::new(
-            blobs.clone(),
-            ("orders", 1),
-            data.path(),
-            &DataDirState::Empty,
-        );
+        let owned = broker(&blobs, "orders", data.path(), None).await;
         let store = StoreOfBroker {
             blobs,
-            owned: Arc::new(owned),
+            owned,
             health: Arc::default(),
         };
         let watch = |level| {

@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use skep_backup::history::layouts::StoredLayout;
 use skep_config::Layout;
+use skep_ownership::Access;
 use skep_system::clock::now_ms;
 use tokio::time::timeout;
 use tracing::debug;
 
-use super::{Standing, StoreOfBroker};
+use super::StoreOfBroker;
 
 /// How often a new log is looked for, which costs no request, and a failed write is repeated.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -25,7 +26,7 @@ pub async fn record_layouts<F: Future>(
     loop {
         store
             .owned
-            .await_standing(|now| now == Standing::Owner)
+            .await_permit(|it| it.allows(Access::Write))
             .await;
         let ((layout, changed), log) = (observe(), store.owned.continuity().evidence().log);
         if let Some(layout) = layout.filter(|it| it.brokers.contains(&node))

@@ -41,6 +41,7 @@ pub use note::{Note, Omission};
 pub use plan::goal::Goal;
 pub use plan::{Target, Wanted};
 pub use planner::follow::{Next, Rebase};
+pub use planner::fork::describe_branch;
 pub use planner::{Coverage, Plan, Planner, Search, find_moment};
 pub use protection::Expiry;
 pub use record::{Head, Recorded, read_owner};

@@ -38,6 +38,7 @@ impl Facts {
                 timeline: timeline.number,
                 parent: history.source(timeline).map(|source| source.number),
                 rolled_back: timeline.rollback.is_some(),
+                place: timeline.place.clone(),
                 cause: timeline.cause,
                 relation: relation(timeline.number, is_ancestor),
                 began_ms: Some(timeline.began_ms).filter(|began| *began > 0),

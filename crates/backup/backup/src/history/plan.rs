@@ -7,6 +7,7 @@ mod omitted;
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use skep_admin::BranchMark;
 use skep_protocol::CutId;
 
 use crate::history::bases::BaseBackup;
@@ -48,7 +49,7 @@ impl From<Wanted> for Target {
 }
 
 impl Target {
-    fn time_ms(self) -> u64 {
+    pub(crate) fn time_ms(self) -> u64 {
         let Wanted::Before(time) = self.wanted else {
             return u64::MAX;
         };
@@ -547,8 +548,11 @@ impl Facts {
         if first.cause != Cause::EmptyStart {
             return Ok(None);
         }
-        let is_earlier =
-            |one: &Timeline| one.number < first.number && !bases.lineage(history, one).is_empty();
+        let is_earlier = |one: &Timeline| {
+            one.number < first.number
+                && one.mark != Some(BranchMark::Rejected)
+                && !bases.lineage(history, one).is_empty()
+        };
         let earlier = self.alternatives(Some(&timeline.log), &is_earlier)?;
         let earlier = earlier
             .iter()
@@ -579,7 +583,14 @@ impl Facts {
                 .take(timeline.number as usize)
                 .skip(one.number as usize);
             let is_fenced = since.any(Timeline::fences);
-            one.number < timeline.number && one.log != timeline.log && !has_ended && !is_fenced
+            let is_rejected = history.mark_of(&one.log) == Some(BranchMark::Rejected)
+                && history.mark_of(&timeline.log).is_none()
+                && timeline.began_ms >= one.began_ms;
+            one.number < timeline.number
+                && one.log != timeline.log
+                && !has_ended
+                && !is_fenced
+                && !is_rejected
         };
         // Release 6db3a4c5 recorded no undo, so a log may have rested at this time and resumed later.
         let inferred = history.first_of(&timeline.log).filter(|first| first.legacy);

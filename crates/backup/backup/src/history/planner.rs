@@ -2,6 +2,7 @@
 //! rules ask for.
 
 pub(super) mod follow;
+pub(super) mod fork;
 
 use std::collections::BTreeMap;
 
@@ -150,6 +151,7 @@ impl<'a> Planner<'a> {
 
     /// Plans a restore. Fails if the target is ambiguous, or lies behind known damage.
     pub async fn plan(&mut self, target: Target) -> Result<Plan, RestoreError> {
+        Box::pin(self.check_fork(target)).await?;
         let Choice {
             timeline,
             route,
@@ -299,7 +301,11 @@ impl<'a> Planner<'a> {
 
     /// Describes the history. The archive is examined from `since_ms` on; not at all for `u64::MAX`.
     pub async fn overview(&mut self, since_ms: u64) -> Result<Overview, RestoreError> {
-        self.solve(&|facts| facts.overview(since_ms)).await
+        let mut overview = self.solve(&|facts| facts.overview(since_ms)).await?;
+        if since_ms < u64::MAX {
+            overview.fork = Box::pin(self.branches()).await?;
+        }
+        Ok(overview)
     }
 
     async fn choose(&mut self, target: Target) -> Result<Choice, RestoreError> {

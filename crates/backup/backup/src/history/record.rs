@@ -294,6 +294,7 @@ impl Recorded {
         }
         // Until its brokers record their own.
         timeline.protection = history.current().map_or(0, |last| last.protection);
+        timeline.place = Some(owner.place.clone());
         history.push(timeline.clone());
         if !self
             .replace(store, history.clone(), owner.clone(), retry)

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 
 use serde::{Deserialize, Serialize};
+use skep_admin::BranchMark;
 pub use skep_admin::Cause;
 
 pub use crate::origin::Origin;
@@ -62,6 +63,12 @@ pub struct Timeline {
     /// Whether that cluster has also exported all its records, so its brokers may become standbys.
     #[serde(default, skip_serializing_if = "is_default")]
     pub retired: bool,
+    /// The host and data directory of the broker that began it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub place: Option<String>,
+    /// Its part in a fork. Only that of a log's last timeline counts.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub mark: Option<BranchMark>,
 }
 
 /// What an older copy of a data directory had of another log.
@@ -109,6 +116,8 @@ impl Timeline {
             handover: None,
             closed: None,
             retired: false,
+            place: None,
+            mark: None,
         }
     }
 }
@@ -147,6 +156,20 @@ impl History {
     /// The same, to change what its cluster records about itself.
     pub fn last_of_mut(&mut self, log: &str) -> Option<&mut Timeline> {
         self.0.iter_mut().rfind(|timeline| timeline.log == log)
+    }
+
+    /// The part of a log in a fork.
+    pub fn mark_of(&self, log: &str) -> Option<BranchMark> {
+        self.last_of(log)?.mark
+    }
+
+    /// The last timelines of the logs that compete with the current one.
+    pub fn open_branches(&self) -> impl Iterator<Item = &Timeline> {
+        self.0.iter().filter(|it| {
+            it.mark == Some(BranchMark::Open)
+                && self.end_of(it).is_none()
+                && self.current() != Some(it)
+        })
     }
 
     /// The timeline that wrote the part of a log with this time.

@@ -26,7 +26,7 @@ pub struct WriterSession {
     pub revision: u64,
     /// A random name; empty if the version is missing or damaged.
     pub id: String,
-    /// The key of the store's owner.
+    /// The key of the members' log; empty while they have none.
     pub log: String,
     /// The brokers that have not stopped cleanly, by node id.
     pub members: Vec<Writer>,
@@ -34,10 +34,19 @@ pub struct WriterSession {
     pub asked_by: Option<String>,
     /// Whether the members are stopping for an in-place restore.
     pub is_ending: bool,
-    /// The timeline whose later work the log lacks, until an operator accepts that.
+    /// The newest other timeline of an open fork.
     pub abandoned: Option<u32>,
     /// When a member last changed it, in epoch milliseconds.
     pub time_ms: u64,
+    /// The log of the broker that asks, if it has a quorum.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub asked_for: Option<String>,
+    /// The revision of the history that the members may replace.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub intent: Option<u32>,
+    /// The same for an earlier session, whose write may still arrive.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former_intent: Option<u32>,
 }
 
 fn path(revision: u64) -> String {
@@ -76,6 +85,16 @@ impl WriterSession {
         let (path, bytes) = (path(self.revision), document::encode(FORMAT, &self));
         let is_written = document::create(store, &path, bytes, &RetryPolicy::never()).await?;
         Ok(is_written.then_some(self))
+    }
+
+    /// The same without the liveness probe.
+    #[must_use]
+    pub fn answered(self) -> WriterSession {
+        WriterSession {
+            asked_by: None,
+            asked_for: None,
+            ..self
+        }
     }
 
     /// Whether a process is a member.

@@ -384,10 +384,11 @@ async fn a_history_of_version_1_is_still_readable() {
             .await
             .unwrap();
     }
-    assert_eq!(
-        planner(&stored).await.recorded().history,
-        planner(&written).await.recorded().history
-    );
+    let mut expected = planner(&written).await.recorded().history.clone();
+    for log in ["c1", "c2"] {
+        assert!(expected.last_of_mut(log).unwrap().place.take().is_some());
+    }
+    assert_eq!(planner(&stored).await.recorded().history, expected);
     assert_eq!(highest_key_floor(&*stored, &retry).await.unwrap(), 500);
 }
 

@@ -4,7 +4,7 @@
 //! is applied only if the cursor is still the one that it was planned for.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use skep_backup::history::{Planner, Rebase, Recorded, Search, key_ceiling, other_part};
@@ -63,6 +63,8 @@ pub(super) struct Shared {
     pub(super) recent: RecentSegments,
     pub(super) status: watch::Sender<Status>,
     pub(super) woken: Notify,
+/// See [`Follower::share_polls`].
+pub(super) pollers: OnceLock<(Arc<dyn crate::sites::Peers>, Vec<u32>)>,
     /// Held while the state changes.
     pub(super) changing: tokio::sync::Mutex<()>,
     control: Mutex<Control>,
@@ -111,7 +113,7 @@ impl Follower {
             settings,
             recent: RecentSegments::default(),
             status: watch::Sender::default(),
-            woken: Notify::new(),
+            woken: Notify::new(), pollers: OnceLock::new(),
             changing: tokio::sync::Mutex::default(),
             control: Mutex::default(),
         }));

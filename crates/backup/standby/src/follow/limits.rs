@@ -52,3 +52,6 @@ pub(super) const IDLE_REVISION_INTERVAL: Duration = Duration::from_secs(8);
 
 /// How often it lists the backups and the archive nevertheless.
 pub(super) const IDLE_REFRESH_INTERVAL: Duration = Duration::from_secs(15 * 60);
+
+/// How long a broker relies on the polls of another one, which may hang: well within [`WITNESS_MS`].
+pub(super) const SHARED_POLL_MAX: Duration = Duration::from_secs(5);

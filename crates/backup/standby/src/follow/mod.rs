@@ -13,11 +13,13 @@ mod member;
 mod point;
 mod poll;
 pub(crate) mod problems;
+mod shared_poll;
 mod status;
 mod verify;
 
 pub use data::{Data, Verdict};
 pub use follower::{Follower, Settings};
 pub use point::Point;
+pub use problems::open_fork;
 pub use skep_backup::journal::{Cursor, Step};
 pub use status::{Phase, Status, Verifications};

@@ -113,3 +113,12 @@ pub(crate) fn of_error(error: &RestoreError) -> String {
         error => error.to_string(),
     }
 }
+
+/// Names a fork that no operator has decided.
+pub fn open_fork(history: &History) -> Option<String> {
+    let (other, current) = (history.open_branches().last()?, history.current()?);
+    Some(format!(
+        "The history has forked: the standby follows timeline {}, but timeline {} may have other work. Run 'skep backup choose' on the primary that is the right one",
+        current.number, other.number
+    ))
+}

@@ -490,7 +490,7 @@ impl Watch {
         }
         let is_owner = log.map_or(history.current().is_none(), |log| owns(history, log));
         if !is_owner && !fence.is_on() {
-            problems.push("This cluster does not own its backup store, but is not fenced: commands that it accepts reach no backup and no standby. If another site is the primary, stop this one, and start it with new data directories and zeebe.broker.standby.enabled=true".to_owned());
+            problems.push("This cluster does not own its backup store, so nothing of it reaches a backup or a standby. If another site is the primary, stop this one, and start it with new data directories and zeebe.broker.standby.enabled=true".to_owned());
         }
         StandbyStatus {
             role: match fence.is_on() {

@@ -6,16 +6,14 @@ use std::time::Duration;
 use skep_backup_service::store::StoreOfBroker;
 use skep_config::BrokerConfig;
 use skep_data_dir::{Hold, Stage, inspect_data_dir};
+use skep_ownership::Request;
 use skep_recovery::in_place::{self, DataDirectory, places};
-use tokio::time::{sleep, timeout};
 use tracing::warn;
 
 use crate::BrokerError;
 
 /// How long to wait until a broker that is being killed releases the directory.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long a start waits for the backup store, and the pause before it is asked again.
-const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Prepares the data directory for the start of a broker. Returns whether it has other content now.
 pub async fn settle(config: &BrokerConfig) -> Result<bool, BrokerError> {
@@ -44,7 +42,7 @@ fn failed(error: impl std::fmt::Display) -> BrokerError {
 }
 
 /// After an undo, the backup store still belongs to the restore that was undone: takes it over.
-pub async fn take_store_over(config: &BrokerConfig, store: Option<&StoreOfBroker>) {
+pub fn take_store_over(config: &BrokerConfig, store: Option<&StoreOfBroker>) {
     let places = places(config);
     if !matches!(places.switch(), Ok(Some(switch)) if switch.stage == Stage::Placed) {
         return;
@@ -54,16 +52,13 @@ pub async fn take_store_over(config: &BrokerConfig, store: Option<&StoreOfBroker
             warn!(%error, "the end of an undo cannot be written down; the next start does it");
         }
     };
-    let Some(store) = store.cloned() else {
+    // Without a key there is no log to return to.
+    let Some(store) = store.filter(|it| it.owned.key().is_some()) else {
         return forget();
     };
-    let taking = tokio::spawn(async move {
-        while let Err(error) = store.owned.take_over_from_undone().await {
-            warn!(%error, "the backup store cannot be taken over yet after the undo");
-            sleep(STORE_TIMEOUT).await;
-        }
+    let recorded = store.owned.request(Request::Undo);
+    tokio::spawn(async move {
+        recorded.await;
         forget();
     });
-    // A store that does not answer holds up no start.
-    let _ = timeout(STORE_TIMEOUT, taking).await;
 }

@@ -10,6 +10,7 @@ use skep_backup::RetryPolicy;
 use skep_backup::history::Search;
 use skep_backup_service::recoverability::{self, Present};
 use skep_cluster::drain::coordinator::{Scope, drain};
+use skep_ownership::{Access, Admission};
 use skep_partition::Bookkeeping;
 use skep_protocol::{Feature, NodeId, PartitionId};
 pub use skep_recovery::planning::refused;
@@ -80,8 +81,15 @@ pub async fn assess(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryS
     };
     let assessing = async {
         // This may begin the timeline. A store that refuses only writes can still be assessed.
-        let _ = store.owned.writable().await;
-        if let Err(error) = store.owned.checked().await {
+        let (written, permit) = (
+            store.owned.require(Access::Write).await,
+            store.owned.permit(),
+        );
+        let read = match permit.commands {
+            Admission::Refuse => written,
+            _ => store.owned.require(Access::Read).await,
+        };
+        if let Err(error) = read {
             return recoverability::unknown(&present, &error.to_string());
         }
         present.log = store.owned.key();

@@ -19,6 +19,7 @@ use skep_cluster::router;
 use skep_config::BrokerConfig;
 use skep_gateway::Purges;
 use skep_management::Node as _;
+use skep_ownership::Request;
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
 use skep_protocol::{Fence, PartitionId};
 use skep_recovery::checks::Checks;
@@ -198,7 +199,19 @@ impl Service for AdminService {
         let mut planner = Planner::open(&**self.node.store()?, search)
             .await
             .map_err(recovery::refused)?;
-        planner.overview(since_ms).await.map_err(recovery::refused)
+        let mut overview = planner
+            .overview(since_ms)
+            .await
+            .map_err(recovery::refused)?;
+        let store = self.node.store.as_ref().map(|it| &it.owned);
+        // The timeline of a clone's log has the original's work.
+        let store = store.filter(|it| {
+            it.ownership()
+                .is_none_or(|it| it.verdict != admin::Verdict::Clone)
+        });
+        let own = store.and_then(|it| planner.recorded().history.last_of(&it.key()?));
+        overview.own_timeline = own.map(|it| it.number);
+        Ok(overview)
     }
 
     async fn preview_restore(
@@ -221,15 +234,17 @@ impl Service for AdminService {
 
     async fn get_writer(&self, _: admin::GetWriter) -> Reply<Option<admin::WriterStatus>> {
         let store = self.node.store.as_ref();
-        Ok(store.and_then(|store| store.owned.writer_status()))
+        Ok(store.map(|store| store.owned.writer_status()))
     }
 
     async fn take_store_over(&self, _: admin::TakeStoreOver) -> Reply<()> {
         self.node.site.check_unfenced()?;
         let store = self.node.store_of_broker()?;
-        let taken = store.owned.take_over().await;
+        let taken = store.owned.choose().await;
         self.node.metrics.kept.note_store_change();
-        taken.map_err(failed)
+        taken.map_err(failed)?;
+        self.node.membership.accept_empty_start(false).await;
+        Ok(())
     }
 
     async fn start_instance_restoration(
@@ -394,11 +409,22 @@ impl Service for AdminService {
     }
 
     async fn accept_empty_start(&self, request: admin::AcceptEmptyStart) -> Reply<bool> {
-        Ok(self
+        let is_open = self
             .node
             .membership
             .accept_empty_start(request.dry_run)
-            .await)
+            .await;
+        if let Some(store) = self
+            .node
+            .store
+            .as_ref()
+            .filter(|_| is_open && !request.dry_run)
+        {
+            // During an outage of the store, it is recorded later.
+            let _ = tokio::time::timeout(self.store_timeout, store.owned.request(Request::Accept))
+                .await;
+        }
+        Ok(is_open)
     }
 
     async fn rebalance(&self, _: admin::Rebalance) -> Reply<()> {

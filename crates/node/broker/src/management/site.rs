@@ -9,7 +9,7 @@ use skep_admin::orders::Order;
 use skep_admin::standby::{ChangeOutcome, ChangeReport, SiteRole, StandbyStatus};
 use skep_admin::{GetPartitions, PartitionReport, Rejoin, Reply, RequestError};
 use skep_backup::history::{History, Timeline};
-use skep_backup_service::store::{OwnedStore, Standing};
+use skep_backup_service::store::OwnedStore;
 use skep_cluster::drain::coordinator::{flush, idle_cut};
 use skep_cluster::fence::{self, FenceFile};
 use skep_cluster::router::Router;
@@ -167,8 +167,14 @@ impl PrimarySite {
         !self.member.config.is_drill
             && router.local.fence.refusal().is_none()
             && !self.member.is_contested()
+            && !self.holds_commands()
             && router.view.topology().is_active()
             && self.linked().is_none_or(|watch| watch.status().active)
+    }
+
+    /// Whether commands wait until it is known which cluster owns the backup store.
+    pub fn holds_commands(&self) -> bool {
+        self.member.owned.iter().any(|it| it.holds_commands())
     }
 
     /// The role of this broker.
@@ -234,7 +240,9 @@ impl PrimarySite {
 
 impl Member {
     fn is_contested(&self) -> bool {
-        self.owned.as_deref().is_some_and(OwnedStore::is_contested)
+        self.owned
+            .as_deref()
+            .is_some_and(|it| it.permit().is_contested())
     }
 
     /// A restore needs every broker, and a fenced one promises none, so this one's part decides.
@@ -348,7 +356,9 @@ impl Primary for Member {
     }
 
     fn is_isolated(&self) -> bool {
-        self.owned.as_deref().map(OwnedStore::standing) == Some(Standing::Isolated)
+        self.owned
+            .as_deref()
+            .is_some_and(|it| it.permit().is_isolated)
     }
 
     fn demote(&self, successor: &Timeline, handover: Option<u64>, keeps_previous: bool) {

@@ -165,6 +165,11 @@ impl Standby {
         problems.extend(self.reads.exposure());
         problems.extend(self.beside_primary());
         let recorded = self.follower.recorded();
+        problems.extend(
+            recorded
+                .as_ref()
+                .and_then(|it| skep_standby::follow::open_fork(&it.history)),
+        );
         problems.extend(recorded.and_then(|it| self.site.lease_problem(&it.history)));
         problems.extend(self.router.view.problems());
         problems

@@ -202,6 +202,26 @@ impl Membership {
         self.order(Request::Branch).await
     }
 
+    /// Whether the best remaining replicas have all work that the backup store has.
+    pub(super) async fn has_stored_work(&self) -> bool {
+        let reports = self.reports();
+        let ends = groups(&self.config).filter_map(|group| {
+            let replicas = || reports.values().filter_map(|it| it.replicas.get(&group.id));
+            // A partition that has kept its quorum has lost nothing, and its archive grows.
+            let is_intact = quorum::is_majority(
+                replicas().filter(|it| it.votes).count(),
+                group.brokers.len(),
+            );
+            let best = replicas().map(|it| it.last).max();
+            (!is_intact).then(|| (group.id, best.map_or(0, |(_, index)| index + 1)))
+        });
+        let ends = Vec::from_iter(ends);
+        match self.host.store() {
+            Some(store) => store.ends_before(&ends).await,
+            None => false,
+        }
+    }
+
     /// Executes a request here and on all connected brokers.
     async fn order(&self, request: Request) -> Reply<()> {
         let request = &request;

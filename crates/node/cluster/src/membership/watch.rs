@@ -133,11 +133,18 @@ impl Membership {
         // The contact points of a cluster that began with this broker may name no other.
         let is_empty =
             self.marker.is_none() && nodes.ownership().is_some_and(|it| it.led().is_empty());
-        let may_be_dialled =
-            is_empty && layout.size() == 1 && self.started.elapsed() < DIAL_TIMEOUT;
+        // However slow they are, they may have its data.
+        let would_found = is_empty && layout.size() == 1;
+        let may_be_dialled = would_found && self.started.elapsed() < DIAL_TIMEOUT;
         !(has_peers && is_sole_voter)
-            || self.started.elapsed() >= LAYOUT_TIMEOUT
+            || self.started.elapsed() >= LAYOUT_TIMEOUT && !would_found
             || !may_be_dialled && nodes.has_tried_contacts() && nodes.layouts.is_current(&layout)
+    }
+
+    /// Reports an empty broker that keeps waiting for the layout.
+    pub(super) fn slow_contacts(&self) -> Option<String> {
+        let text = "This broker has no data, and a contact point does not respond. It starts no cluster of its own, because that broker may have its data. Check that broker, or remove it from zeebe.broker.cluster.initialContactPoints";
+        (self.started.elapsed() >= LAYOUT_TIMEOUT && !self.knows_layout()).then(|| text.to_owned())
     }
 
     fn is_settled(&self) -> bool {

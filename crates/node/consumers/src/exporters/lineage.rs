@@ -11,13 +11,14 @@ use skep_backup::history::{
 use skep_backup::journal::{Compared, compare_end};
 use skep_backup::{BackupError, RestoreError, RetryPolicy};
 use skep_backup_service::archive::log::Log;
-use skep_backup_service::store::{OwnedStore, SinkRefusal, timeline_name};
+use skep_backup_service::store::{OwnedStore, timeline_name};
 use skep_config::ClusterConfig;
 use skep_exporter::limits::ARCHIVE_TIMEOUT;
 use skep_exporter::{
     ArchiveReader, ArchivedBatch, Descent, Election, Epochs, Lineage, Progress, Refusal, Relation,
     SinkKind,
 };
+use skep_ownership::{Access, State};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Index, PartitionId, Position, TimelineName};
 use skep_raft::Subscription;
@@ -81,7 +82,7 @@ impl StoreLineage {
             let store = Arc::clone(store);
             ask(
                 &self.runtime,
-                async move { store.checked_for_archive().await },
+                async move { store.require(Access::Read).await },
             )?;
         }
         Ok((store, store.key().ok_or("the cluster has no timeline yet")?))
@@ -133,7 +134,7 @@ impl StoreLineage {
             return Ok(false);
         };
         ask(&self.runtime, async move {
-            match store.checked_for_archive().await {
+            match store.require(Access::Read).await {
                 Err(error) if error.is_transient() => Err(error),
                 checked => Ok(checked.is_ok() && store.key().is_some()),
             }
@@ -153,7 +154,7 @@ impl StoreLineage {
             );
             let end = ask(&self.runtime, async move {
                 store
-                    .checked_for_archive()
+                    .require(Access::Read)
                     .await
                     .map_err(BackupError::from)?;
                 archive.end(appended).await
@@ -196,18 +197,23 @@ impl Lineage for StoreLineage {
 
     fn admit(&self, kind: SinkKind) -> Result<u64, String> {
         if let Some(store) = &self.store {
-            if store.check_sinks() == Err(SinkRefusal::Undecided) {
+            if !store.permit().state.is_decided() {
                 let store = Arc::clone(store);
                 ask(&self.runtime, async move {
-                    let decided = tokio::time::timeout(ADMISSION_TIMEOUT, store.decided()).await;
-                    decided.map_err(|_| SinkRefusal::Undecided)
+                    let decided = tokio::time::timeout(
+                        ADMISSION_TIMEOUT,
+                        store.await_permit(|it| it.state.is_decided()),
+                    )
+                    .await;
+                    decided.map_err(|_| store.permit().state.reason())
                 })?;
             }
-            if kind.is_shared() {
-                store.check_sinks().map_err(|refusal| refusal.to_string())?;
+            let permit = store.permit();
+            if kind.is_shared() && !permit.allows(Access::Export) {
+                return Err(permit.state.reason().to_owned());
             }
             // The new primary waits for the heartbeat to stop.
-            if kind.keeps_position() && store.is_superseded() {
+            if kind.keeps_position() && permit.state == State::Superseded {
                 return Err(Refusal::Superseded.to_string());
             }
         }
@@ -418,7 +424,7 @@ impl Lineage for StoreLineage {
     fn hold(&self, since: i64) -> Result<(), String> {
         let store = self.store.clone().ok_or("no backup store is configured")?;
         ask(&self.runtime, async move {
-            store.writable().await?;
+            store.require(Access::Record).await?;
             hold_archive(&*store.unguarded(), since.max(0).cast_unsigned()).await
         })
     }

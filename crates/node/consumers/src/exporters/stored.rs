@@ -7,6 +7,7 @@ use skep_backup::history::export_positions::{ExportPositions, Published};
 use skep_backup::{BackupError, PartitionId, RetryPolicy};
 use skep_backup_service::store::timeline_name;
 use skep_exporter::{Checkpoint, CheckpointStore, Gap, Lineage as _, ListedGap, StoredCheckpoint};
+use skep_ownership::Access;
 use skep_protocol::Position;
 use tracing::warn;
 
@@ -105,7 +106,7 @@ impl CheckpointStore for StoredCheckpoints {
         let store = store.ok_or("no backup store is configured")?;
         let (objects, timeline) = (self.objects(), self.lineage.current()?.id);
         ask(&self.lineage.runtime, async move {
-            store.writable().await?;
+            store.require(Access::Record).await?;
             objects
                 .write(&*store.unguarded(), timeline, &published)
                 .await
@@ -134,7 +135,7 @@ impl CheckpointStore for StoredCheckpoints {
         let Some(store) = self.lineage.store.clone().filter(|_| self.has_timeline()) else {
             return self.lineage.is_admitted();
         };
-        let checked = async move { store.checked_for_archive().await };
+        let checked = async move { store.require(Access::Read).await };
         ask(&self.lineage.runtime, checked).map(|()| true)
     }
 

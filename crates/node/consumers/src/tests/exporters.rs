@@ -65,6 +65,7 @@ impl Broker {
             timelines: Default::default(),
             evidence: None,
             isolated_from: None,
+            ownership: None,
         };
         activation.write(data.path()).unwrap();
         let timeline = Arc::new(Mutex::new(TimelineName { number: 1, id: 1 }));

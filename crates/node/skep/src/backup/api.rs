@@ -141,6 +141,17 @@ impl Api {
         parse(status, &body)
     }
 
+    /// Makes the cluster the owner of its store, and rejects all other branches.
+    pub async fn take_over(&self) -> Result<(), Failure> {
+        match self
+            .call(Method::POST, "/actuator/backupStore/takeOver", None)
+            .await?
+        {
+            (status, _) if status.is_success() => Ok(()),
+            (status, body) => Err(refused(status, &body)),
+        }
+    }
+
     pub async fn reset_state(&self) -> Result<(), Failure> {
         let (status, body) = self.call(Method::DELETE, STATE, None).await?;
         if status.is_success() {

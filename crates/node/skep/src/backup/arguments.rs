@@ -11,6 +11,7 @@ use crate::backup::find::FindArguments;
 use crate::backup::reference::{BackupReference, backup_id, stored_reference};
 use crate::cli::{TlsArguments, duration};
 use crate::instances::since;
+use crate::standby::Confirmation;
 
 /// `skep backup`.
 #[derive(Debug, Args)]
@@ -54,6 +55,14 @@ Examples:
 
 If no broker answers, it reads the configured backup store. To preview the restore of a point, run
 'skep restore cluster --timeline N --to TIME --dry-run'.";
+
+const CHOOSE_HELP: &str = "\
+Examples:
+  skep backup choose --dry-run       compare the branches
+  skep backup choose                 continue with the data of this cluster
+  skep backup choose --timeline 1    return to the work of timeline 1
+
+Any other cluster with this backup store then refuses commands. No backup is deleted.";
 
 const VERIFY_HELP: &str = "\
 Examples:
@@ -164,6 +173,15 @@ pub enum BackupCommand {
         /// Start of the examined period: an age such as 2h or 30d, or a date [default: 2d]
         #[arg(long, value_name = "TIME", value_parser = since_ms)]
         since: Option<u64>,
+    },
+    /// Decide a fork: make one branch the one that backups, restores and standbys follow.
+    #[command(after_help = CHOOSE_HELP)]
+    Choose {
+        /// Restore this cluster in place to that timeline [default: keep this cluster's data]
+        #[arg(long, value_name = "N")]
+        timeline: Option<u32>,
+        #[command(flatten)]
+        confirmation: Confirmation,
     },
     /// Show one backup, partition by partition.
     #[command(after_help = "Examples:\n  skep backup show 1\n  skep backup show latest")]

@@ -3,6 +3,7 @@
 mod api;
 mod arguments;
 mod check_store;
+mod choose;
 mod copy;
 mod dev_store;
 pub mod find;
@@ -119,6 +120,10 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
                 ))?;
             }
         }
+        BackupCommand::Choose {
+            timeline,
+            confirmation,
+        } => choose::run(source, timeline, confirmation).await?,
         BackupCommand::List => list(&source).await?,
         BackupCommand::Timeline { since } => timeline::run(&source, since).await?,
         BackupCommand::Show { id } => {

@@ -184,7 +184,9 @@ impl Store {
 
     /// Refuses the store if it belongs to another cluster.
     async fn check_owner(&self) -> Result<(), Failure> {
-        let owner = check_store_owner(&self.blobs, &self.config).await;
+        let owner = check_store_owner(&*self.blobs, &self.config)
+            .await
+            .map(drop);
         owner.map_err(|error| match error.is_transient() {
             true => Failure::new(Code::Unreachable, error.to_string()),
             false => Failure::new(Code::Refused, error.to_string()),

@@ -5,7 +5,7 @@ mod drawing;
 use serde::Serialize;
 use skep_admin::{Overview, Point, RecoveryStatus, RestorePreview, Selection};
 use skep_backup::RetryPolicy;
-use skep_backup::history::Search;
+use skep_backup::history::{Search, describe_branch};
 use skep_recovery::planning::preview;
 use skep_system::clock::now_ms;
 
@@ -52,7 +52,9 @@ pub async fn run(source: &BackupSource, since_ms: Option<u64>) -> Result<(), Fai
         false => format!(
             "{}\n{}\n",
             draw(&report.history),
-            summary(&report.summary).join("\n")
+            [fork(&report.history), summary(&report.summary)]
+                .concat()
+                .join("\n")
         ),
     };
     output::print(format_args!("{text}"))
@@ -99,6 +101,13 @@ async fn read_store(store: &Store, since_ms: Option<u64>) -> Result<Report, Fail
         }
     };
     Ok(Report { history, summary })
+}
+
+fn fork(history: &Overview) -> Vec<String> {
+    let branches = history.fork.iter();
+    branches
+        .map(|it| format!("Undecided branch: {}", line(&describe_branch(it))))
+        .collect()
 }
 
 fn summary(summary: &Summary) -> Vec<String> {

@@ -1,16 +1,19 @@
 //! `skep status`.
 
+mod verdict;
+
 use serde_json::{Value, json};
 use skep_admin::conditions::Condition;
 use skep_admin::layout::BROKERS_MAX;
 use skep_gateway::proto;
 use tonic::metadata::MetadataMap;
 
+use self::verdict::Verdict;
 use super::address::address_of;
 use super::{connect, refused};
 use crate::cli::StatusArguments;
 use crate::failure::Failure;
-use crate::restore_cluster::status_lines;
+use crate::restore_cluster::status_details;
 use crate::text::{counted, line};
 use crate::{output, table};
 
@@ -27,7 +30,9 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
     let version = header("skep-version");
     let role = header("skep-site-role").unwrap_or("PRIMARY");
     let (address, _) = address_of(gateway);
-    let notes = status_lines(&gateway.gateway, &gateway.tls, role == "PRIMARY");
+    let details = status_details(&gateway.gateway, &gateway.tls, role == "PRIMARY").await;
+    let all = Vec::from_iter(conditions(&metadata).map(|(_, it)| it));
+    let verdict = Verdict::of(&topology, role == "PRIMARY", &all, &details);
     if arguments.json {
         let json = json!({
             "gateway": address,
@@ -39,7 +44,8 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
             "replicationFactor": topology.replication_factor,
             "brokers": topology.brokers.iter().map(broker_json).collect::<Value>(),
             "conditions": conditions(&metadata).map(condition_json).collect::<Value>(),
-            "notes": notes.await,
+            "notes": details.notes,
+            "verdict": verdict,
         });
         return output::print(format_args!("{}", table::to_json(&json)?));
     }
@@ -79,7 +85,8 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
     }
     for note in condition_lines(&metadata, &topology)
         .into_iter()
-        .chain(notes.await)
+        .chain(details.notes)
+        .chain(verdict.lines())
     {
         output::print_line(format_args!("{note}"))?;
     }

@@ -5,7 +5,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::Register;
-use crate::acceptor::{Ballot, Proposal, Step, Vote};
+use crate::acceptor::{Ballot, Proposal, Step, Tally, Vote};
 use crate::limits::{ATTEMPTS_MAX, BACKOFF};
 use crate::message::Summary;
 use crate::state::State;
@@ -217,16 +217,18 @@ impl Register {
         for node in &instance.voters {
             responses.push(self.send(*node, request.clone()));
         }
-        let mut granted = Vec::new();
-        while granted.len() < instance.majority {
+        let mut granted = Tally::default();
+        loop {
+            if let Some(accepted) = granted.result(instance.majority) {
+                return Ok(accepted.cloned());
+            }
             let response = responses.next().await.ok_or_else(Ballot::default)?;
             match response.and_then(|response| response.vote) {
-                Some(Vote::Granted(accepted)) => granted.push(accepted),
+                Some(Vote::Granted(accepted)) => granted.0.push(accepted),
                 Some(Vote::Rejected(higher)) => return Err(higher),
                 None if self.record() != instance.base.record => return Err(Ballot::default()),
                 None => {}
             }
         }
-        Ok(granted.into_iter().flatten().max_by_key(|it| it.ballot))
     }
 }

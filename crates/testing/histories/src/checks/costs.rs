@@ -14,6 +14,9 @@ const SETTLING: Duration = Duration::from_secs(90);
 const OBSERVATION: Duration = Duration::from_secs(600);
 const MONTH: Duration = Duration::from_secs(30 * 86_400);
 const IDLE_DOLLARS_MAX: f64 = 10.0;
+const LIGHT_INTERVAL: Duration = Duration::from_secs(10);
+const LIGHT_ORDERS: u32 = 18;
+const LIGHT_STANDBY_DOLLARS_MAX: f64 = 70.0;
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
 impl World {
@@ -34,7 +37,13 @@ impl World {
             "idle sites are too expensive"
         );
 
-        simulation.bucket.set_latency(REMOTE_LATENCY);
+        for _ in 0..LIGHT_ORDERS { self.primary.order(&mut self.ledger)??; sleep(LIGHT_INTERVAL); }
+let months = (LIGHT_INTERVAL * LIGHT_ORDERS).div_duration_f64(MONTH);
+let dollars = Vec::from_iter(simulation.bucket.take_bills().into_iter().map(|bill| bill / months));
+println!("    the same with an instance every {LIGHT_INTERVAL:?}: {dollars:.2?}");
+ensure!(dollars.last() <= Some(&LIGHT_STANDBY_DOLLARS_MAX), "costs", "every broker of the standby polls");
+
+simulation.bucket.set_latency(REMOTE_LATENCY);
         let (_request, start) = (request(new, RoleChange::Switchover), Instant::now());
         let mut acknowledged = start;
         while new.order(&mut self.ledger)?.is_err() {

@@ -48,6 +48,7 @@ impl World {
             self.volume_operations(),
             self.standby_operations(),
             self.scaling_operations(),
+            self.ownership_operations(),
         ]
         .concat();
         let random = &mut self.random;
@@ -73,6 +74,7 @@ impl World {
             // An owner that is down or cut off is not a live owner.
             Operation::SecondCluster(_)
             | Operation::Twins(_)
+            | Operation::TestDuringMaintenance { .. }
             | Operation::ChangeRoles(RoleChange::PromoteBoth) => 0.0,
             Operation::ChangeRoles(_) => 0.6,
             _ => 0.2,
@@ -223,6 +225,28 @@ impl World {
                 10,
                 Operation::SecondCluster(SecondCluster { origin, purpose }),
             ),
+        ]
+    }
+
+    fn ownership_operations(&mut self) -> Vec<(u32, Operation)> {
+        let (settings, random) = (self.primary.settings, &mut self.random);
+        if !self.stresses_ownership {
+            return Vec::new();
+        }
+        let has_network = settings.brokers > 1 && self.platform.simulation().is_some();
+        let test = Operation::TestDuringMaintenance {
+            origin: pick(random, &[Origin::Backup, Origin::Clone]),
+            keeps_running: random.random(),
+        };
+        vec![
+            (when(!self.faults.mixed, 25), test),
+            (
+                when(has_network, 25),
+                Operation::PartitionNetwork {
+                    restarts: random.random(),
+                },
+            ),
+            (when(has_network, 12), Operation::ChangeAddresses),
         ]
     }
 

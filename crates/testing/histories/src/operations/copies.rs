@@ -4,10 +4,11 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use serde_json::json;
+use skep_backup::RestoreError;
 
 use super::standby::RoleChange;
 use super::volumes::copy;
-use crate::checks::restorer::{at, summary};
+use crate::checks::restorer::{NEWEST, at, summary};
 use crate::settings::Settings;
 use crate::site::Site;
 use crate::violation::{Check, ensure, eventually};
@@ -51,11 +52,14 @@ impl World {
         let mut second = self.new_site(settings)?;
         self.fill(&mut second, origin)?;
         second.start(second.brokers())?;
-        // It serves its own clients, and its log grows longer than the original's.
-        std::mem::swap(&mut self.primary, &mut second);
-        self.check_present()?;
-        self.burst()?;
-        std::mem::swap(&mut self.primary, &mut second);
+        if purpose == Purpose::Drill {
+            std::mem::swap(&mut self.primary, &mut second);
+            self.check_present()?;
+            self.burst()?;
+            std::mem::swap(&mut self.primary, &mut second);
+        } else {
+            self.check_refusal(&mut second)?;
+        }
         sleep(COEXISTENCE);
         let newest = self.restore_current(&self.store())?;
         let is_unharmed = newest
@@ -73,14 +77,8 @@ impl World {
                 "one owner",
                 "the original is not active"
             );
-            // Without an archive or a history there are no sites, only unrelated clusters.
-            let is_unrelated =
-                origin == Origin::Empty && (!settings.continuous || self.faults.history_damage);
-            ensure!(
-                is_unrelated || !second.is("active"),
-                "one owner",
-                "the copy is active"
-            );
+
+            ensure!(!second.is("active"), "one owner", "the copy is active");
             ensure!(
                 !second.problems().is_empty(),
                 "reported",
@@ -101,6 +99,78 @@ impl World {
             (self.undo, self.incident.timelines) = (None, Some(1));
         }
         Ok(())
+    }
+
+    /// A cluster that cannot archive its work acknowledges none, and says what to do.
+    fn check_refusal(&mut self, site: &mut Site) -> Check {
+        let before = site.orders.clone();
+        eventually(|| {
+            site.order(&mut self.ledger)?.ok();
+            let problems = Vec::from_iter(site.problems()).concat();
+            ensure!(
+                problems.contains("refuses commands") || site.orders != before,
+                "reported",
+                "the copy says: {problems}"
+            );
+            Ok(())
+        })?;
+        site.order(&mut self.ledger)?.ok();
+        ensure!(site.orders == before, "one owner", "the copy serves");
+        Ok(())
+    }
+
+    /// A copy serves while production is stopped. The work of both stays restorable, and a restore
+    /// asks until the operator has chosen.
+    pub fn test_during_maintenance(&mut self, origin: Origin, keeps_running: bool) -> Check {
+        self.primary.stop(self.primary.brokers())?;
+        let mut second = self.new_site(Settings {
+            standby: false,
+            ..self.primary.settings
+        })?;
+        self.fill(&mut second, origin)?;
+        second.start(second.brokers())?;
+        let mut production = std::mem::replace(&mut self.primary, second);
+        self.check_present()?;
+        self.await_protection()?;
+        self.check_store()?;
+        if !keeps_running {
+            self.primary.kill(self.primary.brokers());
+        }
+        production.start(production.brokers())?;
+        if keeps_running {
+            self.check_refusal(&mut production)?;
+        }
+        let mut second = std::mem::replace(&mut self.primary, production);
+        if !keeps_running {
+            self.check_present()?;
+            self.await_protection()?;
+        }
+        // The original of a running clone has nothing that the clone lacks.
+        if !(keeps_running && origin == Origin::Clone) {
+            let attempt = self.try_restore(&self.store(), NEWEST)?;
+            ensure!(
+                matches!(attempt, Err(RestoreError::Ambiguous { .. })),
+                "fork",
+                "a restore gives {}",
+                summary(&attempt)
+            );
+        }
+        self.follow_all_advice()?;
+        second.start(second.brokers())?;
+        sleep(COEXISTENCE);
+        self.check_refusal(&mut second)?;
+        self.await_protection()?;
+        let attempt = self.try_restore(&self.store(), NEWEST)?;
+        ensure!(
+            attempt
+                .as_ref()
+                .is_ok_and(|it| it.orders == self.primary.orders),
+            "fork",
+            "after the choice, a restore gives {}",
+            summary(&attempt)
+        );
+        self.incident.timelines = None;
+        self.check_promises()
     }
 
     /// A copy that has also kept the contact points of production never mixes with it.
@@ -130,7 +200,7 @@ impl World {
         self.check_present().map(drop)
     }
 
-    /// A switchover neither takes an isolated clone's work nor lets a twin in.
+    /// A switchover neither takes an isolated clone's data nor lets a twin in.
     pub fn switch_over_beside_copies(&mut self) -> Check {
         let mut clone = self.new_site(self.primary.settings)?;
         let mut twin = self.new_site(self.primary.settings)?;
@@ -139,12 +209,12 @@ impl World {
         clone.start(clone.brokers())?;
         twin.start(twin.brokers())?;
         sleep(COEXISTENCE);
-        let number = clone.order(&mut self.ledger)??;
+        self.work()?;
         self.change_roles(RoleChange::Switchover)?;
         sleep(COEXISTENCE * 4);
         let found = clone.search(&self.ledger)?;
         ensure!(
-            found.contains(&number),
+            found == clone.orders,
             "kept data",
             "the clone has only {found:?}"
         );

@@ -4,6 +4,7 @@
 pub mod choice;
 pub mod copies;
 pub mod damage;
+mod network;
 mod restores;
 mod routine;
 pub mod scaling;
@@ -65,6 +66,15 @@ pub enum Operation {
     SecondCluster(copies::SecondCluster),
     /// A second cluster with the contact points of the first.
     Twins(copies::Origin),
+    /// A copy runs while production is stopped.
+    TestDuringMaintenance {
+        origin: copies::Origin,
+        keeps_running: bool,
+    },
+    PartitionNetwork {
+        restarts: [bool; 3],
+    },
+    ChangeAddresses,
     Substitutes,
     SwitchoverBesideCopies,
     AddStandby {
@@ -140,6 +150,12 @@ impl World {
             Operation::SecondCluster(second) => self.run_second_cluster(second)?,
             Operation::Twins(origin) => self.run_twins(origin)?,
             Operation::SwitchoverBesideCopies => self.switch_over_beside_copies()?,
+            Operation::TestDuringMaintenance {
+                origin,
+                keeps_running,
+            } => self.test_during_maintenance(origin, keeps_running)?,
+            Operation::PartitionNetwork { restarts } => self.partition_network(restarts)?,
+            Operation::ChangeAddresses => self.change_addresses()?,
             Operation::Substitutes => self.run_substitutes()?,
             Operation::AddStandby { brokers, delay_ms } => self.add_standby(brokers, delay_ms)?,
             Operation::KillStandby { loses_volume } => self.kill_standby(loses_volume)?,

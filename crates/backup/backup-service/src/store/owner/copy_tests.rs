@@ -2,13 +2,12 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
-use std::sync::Weak;
-
-use skep_admin::WriterStatus;
+use skep_backup::RetryPolicy;
 use skep_backup::history::{Head, WriterSession};
 use skep_backup::journal::{JournalName, LogHash, LogPlace, SegmentDraft, append};
 use skep_blob::testkit::{Fault, FaultyBlobStore, Op, Plan};
 use skep_blob::{AppendOnlyStore, BlobStore, GuardedStore, MemoryBlobStore};
+use skep_ownership::Access;
 use skep_partition::EpochStart;
 use skep_protocol::{CutId, Epoch, EpochEntry, Index, LogEntry, PartitionId, Position, Sequence};
 use skep_standby::sites::Heartbeat;
@@ -16,36 +15,11 @@ use tempfile::{TempDir, tempdir};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use super::driver::CHECK_INTERVAL;
+use super::tests::{Others, broker, claimant, open};
 use super::*;
 
 const OUTAGE: Plan = Plan::From(0, Fault::Refuse(BlobErrorKind::Unreachable));
-
-#[derive(Debug)]
-struct Others(Vec<Weak<OwnedStore>>);
-
-impl Others {
-    fn each<T>(&self, read: impl Fn(&OwnedStore) -> T) -> Vec<T> {
-        self.0
-            .iter()
-            .filter_map(Weak::upgrade)
-            .map(|one| read(&one))
-            .collect()
-    }
-}
-
-impl Peers for Others {
-    fn store_keys(&self) -> BoxFuture<'_, Vec<String>> {
-        Box::pin(async { self.each(OwnedStore::key_or_token) })
-    }
-
-    fn writers(&self) -> BoxFuture<'_, Vec<Option<WriterStatus>>> {
-        Box::pin(async { self.each(OwnedStore::writer_status) })
-    }
-
-    fn connected(&self) -> Vec<u32> {
-        self.each(|one| one.writer_status().unwrap().writer.node)
-    }
-}
 
 /// Three brokers, which crash when this is dropped.
 struct Cluster {
@@ -60,29 +34,21 @@ impl Cluster {
         let mut brokers = Vec::new();
         for node in 0..3 {
             let directory = &volumes.path().join(node.to_string());
-            let is_first_run = fs::create_dir(directory).is_ok();
-            let mut owned =
-                OwnedStore::new(link.clone(), ("orders", 3), directory, &DataDirState::Empty);
-            owned.place = format!("skep-{node}:/data");
-            let owned = owned.of_broker(node);
-            let data = StartingData {
-                directory,
-                marker: None,
-                is_first_run,
+            let broker = Claimant {
+                cluster_size: 3,
+                node,
+                place: format!("skep-{node}:/data"),
+                ..claimant("orders", directory)
             };
-            owned.activate(data).await.unwrap();
+            let owned = open(&(link.clone() as BlobRef), broker).await;
             owned.prepare_comparison(&[(1, 5)]).await;
-            brokers.push(Arc::new(owned));
+            brokers.push(owned);
         }
         for broker in &brokers {
             let others = brokers.iter().filter(|one| !Arc::ptr_eq(one, broker));
             broker.meet_others(Arc::new(Others(others.map(Arc::downgrade).collect())));
         }
-        let _tasks = brokers
-            .iter()
-            .cloned()
-            .map(OwnedStore::keep_session)
-            .collect();
+        let _tasks = brokers.iter().cloned().map(OwnedStore::run).collect();
         Cluster {
             brokers,
             link,
@@ -90,13 +56,13 @@ impl Cluster {
         }
     }
 
-    /// Asserts the standing of all brokers after a while, and returns their common key.
-    async fn settle(&self, standing: Standing) -> Option<String> {
+    /// Asserts the state of all brokers after a while, and returns their common key.
+    async fn settle(&self, state: State) -> Option<String> {
         sleep(CHECK_INTERVAL * 5).await;
         for broker in &self.brokers {
             assert_eq!(
-                (broker.standing(), broker.key()),
-                (standing, self.brokers[0].key())
+                (broker.permit().state, broker.key()),
+                (state, self.brokers[0].key())
             );
         }
         self.brokers[0].key()
@@ -153,7 +119,7 @@ async fn original(plan: Plan) -> (BlobRef, TempDir, Cluster, String) {
     let store: BlobRef = Arc::new(AppendOnlyStore::new(Arc::new(MemoryBlobStore::new())));
     let volumes = tempdir().unwrap();
     let cluster = Cluster::start(&store, &volumes, plan).await;
-    let key = cluster.settle(Standing::Owner).await.unwrap();
+    let key = cluster.settle(State::Owner).await.unwrap();
     (store, volumes, cluster, key)
 }
 
@@ -182,36 +148,41 @@ async fn clone_stays_isolated_until_its_take_over_branches() {
         let (store, volumes, owner, key) = original(plan.clone()).await;
         let copies = clone_of(&volumes);
         let clone = Cluster::start(&store, &copies, plan.clone()).await;
-        assert!(clone.brokers[0].check_sinks().is_err());
+        assert!(!clone.brokers[0].permit().allows(Access::Export));
         let refusal = clone.archive(&key).await.unwrap_err().to_string();
         assert!(
             refusal.contains("--drill") && refusal.contains("takeOver"),
             "{refusal}"
         );
-        clone.settle(Standing::Isolated).await;
-        owner.settle(Standing::Owner).await;
+        clone.settle(State::Isolated).await;
+        owner.settle(State::Owner).await;
 
         drop((owner, clone));
         let clone = Cluster::start(&store, &copies, plan.clone()).await;
-        clone.settle(Standing::Isolated).await;
+        clone.settle(State::Isolated).await;
         let owner = Cluster::start(&store, &volumes, plan).await;
-        assert_eq!(owner.settle(Standing::Owner).await.unwrap(), key);
+        assert_eq!(owner.settle(State::Owner).await.unwrap(), key);
 
-        clone.brokers[1].take_over().await.unwrap();
+        clone.brokers[1].choose().await.unwrap();
         // Otherwise a restart would undo it.
         assert!(
             clone
                 .brokers
                 .iter()
-                .all(|one| !one.writer_status().unwrap().is_isolated)
+                .all(|one| !one.writer_status().is_isolated)
         );
-        assert_ne!(clone.settle(Standing::Owner).await.unwrap(), key);
+        assert_ne!(clone.settle(State::Owner).await.unwrap(), key);
         assert_eq!(
             (timelines(&store).await, clone.brokers[2].problem()),
             (2, None)
         );
         assert!(owner.archive(&key).await.is_err());
-        assert!(owner.brokers.iter().all(|one| one.check_sinks().is_err()));
+        assert!(
+            owner
+                .brokers
+                .iter()
+                .all(|one| !one.permit().allows(Access::Export))
+        );
     }
 }
 
@@ -220,8 +191,8 @@ async fn empty_cluster_in_the_same_place_does_not_displace_the_owner() {
     let (store, _volumes, owner, _) = original(Plan::None).await;
     let volumes = tempdir().unwrap();
     let empty = Cluster::start(&store, &volumes, Plan::None).await;
-    assert!(empty.brokers[0].writable().await.is_err());
-    owner.settle(Standing::Owner).await;
+    assert!(empty.brokers[0].require(Access::Write).await.is_err());
+    owner.settle(State::Owner).await;
     assert_eq!(timelines(&store).await, 1);
 }
 
@@ -232,11 +203,11 @@ async fn owner_that_was_cut_off_shares_no_timeline_with_a_clone() {
     let copies = clone_of(&volumes);
     let clone = Cluster::start(&store, &copies, Plan::None).await;
     clone.archive(&key).await.unwrap();
-    assert_eq!(owner.brokers[0].check_sinks(), Ok(()));
+    assert!(owner.brokers[0].permit().allows(Access::Export));
     drop(clone);
     owner.link.set_plan(Plan::None);
     assert!(owner.archive(&key).await.is_err());
-    assert_ne!(owner.settle(Standing::Owner).await.unwrap(), key);
+    assert_ne!(owner.settle(State::Owner).await.unwrap(), key);
 }
 
 #[tokio::test(start_paused = true)]
@@ -249,8 +220,8 @@ async fn each_rollback_begins_one_timeline_on_all_brokers() {
         let cluster = Cluster::start(&store, &volumes, Plan::None).await;
         // Neither the epoch nor the clock shows it.
         assert!(cluster.lead(1, 6, 2, 100));
-        assert!(cluster.brokers[1].check_sinks().is_err());
-        assert_ne!(cluster.settle(Standing::Owner).await.unwrap(), key);
+        assert!(!cluster.brokers[1].permit().allows(Access::Export));
+        assert_ne!(cluster.settle(State::Owner).await.unwrap(), key);
         assert_eq!(timelines(&store).await, expected);
         assert!(
             cluster
@@ -264,7 +235,7 @@ async fn each_rollback_begins_one_timeline_on_all_brokers() {
                 .unwrap()
                 .contains(&format!("--timeline={}", expected - 1))
         );
-        cluster.brokers[2].take_over().await.unwrap();
+        cluster.brokers[2].choose().await.unwrap();
         assert_eq!(
             (timelines(&store).await, cluster.brokers[2].problem()),
             (expected, None)
@@ -279,12 +250,12 @@ async fn rollback_is_found_after_the_log_has_grown_in_an_outage() {
     drop(owner);
     let cluster = Cluster::start(&store, &volumes, OUTAGE).await;
     assert!(cluster.lead(0, 6, 2, 900));
-    cluster.settle(Standing::Unavailable).await;
+    cluster.settle(State::Unavailable).await;
     drop(cluster);
     let cluster = Cluster::start(&store, &volumes, Plan::None).await;
     cluster.lead(2, 99, 9, 999);
     assert!(cluster.archive(&key).await.is_err());
-    assert_ne!(cluster.settle(Standing::Owner).await.unwrap(), key);
+    assert_ne!(cluster.settle(State::Owner).await.unwrap(), key);
 }
 
 #[tokio::test(start_paused = true)]
@@ -295,10 +266,10 @@ async fn former_leader_and_failover_do_not_branch() {
     let cluster = Cluster::start(&store, &volumes, OUTAGE).await;
     cluster.lead(0, 6, 2, 100);
     cluster.link.set_plan(Plan::None);
-    cluster.settle(Standing::Owner).await;
+    cluster.settle(State::Owner).await;
     cluster.link.set_plan(OUTAGE);
     assert!(!cluster.lead(1, 22, 4, 600));
-    assert_eq!(cluster.settle(Standing::Owner).await.unwrap(), key);
+    assert_eq!(cluster.settle(State::Owner).await.unwrap(), key);
 }
 
 #[tokio::test(start_paused = true)]
@@ -315,7 +286,7 @@ async fn idle_session_is_cheap_and_a_clean_stop_needs_no_question() {
     let before = revision().await;
     Cluster::start(&store, &volumes, Plan::None)
         .await
-        .settle(Standing::Owner)
+        .settle(State::Owner)
         .await;
     assert_eq!(revision().await, before + 1);
 }
@@ -324,25 +295,21 @@ async fn idle_session_is_cheap_and_a_clean_stop_needs_no_question() {
 async fn heartbeat_of_an_earlier_release_isolates_a_clone() {
     let (store, volumes): (BlobRef, _) = (Arc::new(MemoryBlobStore::new()), tempdir().unwrap());
     let directory = volumes.path().join("0");
-    fs::create_dir(&directory).unwrap();
-    let earlier = OwnedStore::new(
-        store.clone(),
-        ("orders", 1),
-        &directory,
-        &DataDirState::Empty,
-    );
-    earlier.checked().await.unwrap();
+    let earlier = broker(&store, "orders", &directory, None).await;
+    earlier.require(Access::Write).await.unwrap();
+    let sessions = Vec::from_iter((1..9).map(|it| format!("writers/{it:010}.json")));
+    store.delete(&sessions).await.unwrap();
     let mut heartbeat = Heartbeat {
         log: earlier.key().unwrap(),
         cut: 1,
-        time_ms: SystemClock.now_ms(),
+        time_ms: now_ms(),
     };
     heartbeat.write(&*store).await.unwrap();
     let clone = Cluster::start(&store, &volumes, Plan::None).await;
     sleep(Duration::from_secs(10)).await;
     heartbeat.time_ms += 1;
     heartbeat.write(&*store).await.unwrap();
-    clone.settle(Standing::Isolated).await;
+    clone.settle(State::Isolated).await;
 }
 
 #[tokio::test]
@@ -368,11 +335,37 @@ async fn a_take_over_at_a_broker_with_the_former_key_begins_no_timeline() {
     owner.archive(&key).await.unwrap();
     drop(owner);
     let cluster = Cluster::start(&store, &snapshot, Plan::None).await;
-    cluster.settle(Standing::Owner).await;
+    cluster.settle(State::Owner).await;
     cluster.lead(1, 6, 2, 100);
-    cluster.brokers[1].writable().await.unwrap();
+    cluster.brokers[1].require(Access::Write).await.unwrap();
     assert_eq!(cluster.brokers[2].key().unwrap(), key);
-    cluster.brokers[2].take_over().await.unwrap();
-    assert_ne!(cluster.settle(Standing::Owner).await.unwrap(), key);
+    cluster.brokers[2].choose().await.unwrap();
+    assert_ne!(cluster.settle(State::Owner).await.unwrap(), key);
     assert_eq!(timelines(&store).await, 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_empty_broker_does_not_replace_a_larger_cluster_that_is_silent() {
+    let (store, volumes, owner, _) = original(Plan::None).await;
+    owner.link.set_plan(OUTAGE);
+    let alone = broker(&store, "orders", &volumes.path().join("empty"), None).await;
+    assert!(alone.require(Access::Write).await.is_err());
+    assert_eq!(
+        (alone.permit().state, timelines(&store).await),
+        (State::Incomplete, 1)
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_recovery_that_lacks_archived_work_is_reported() {
+    for (end, fork) in [(20, Some(1)), (21, None)] {
+        let (_store, _volumes, owner, key) = original(Plan::None).await;
+        owner.archive(&key).await.unwrap();
+        let survivor = &owner.brokers[1];
+        survivor
+            .continuity
+            .branch(survivor.ends_before(&[(1, end)]).await);
+        assert_ne!(owner.settle(State::Owner).await.unwrap(), key);
+        assert_eq!(owner.brokers[0].fork(), fork);
+    }
 }

@@ -1,234 +1,312 @@
-//! Who may use a store.
+//! Who may use a store. A broker answers liveness probes only while a test runs it.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
+use std::sync::Weak;
+
+use futures::future::BoxFuture;
 use skep_backup::BackupId;
 use skep_blob::{BlobStore, GuardedStore, MemoryBlobStore};
-use skep_data_dir::{Incarnation, RestoreMarker};
+use skep_data_dir::{Incarnation, write_store_owner};
+use skep_ownership::Access;
 
+use super::driver::CHECK_INTERVAL;
+use super::guard::FENCE_INTERVAL;
 use super::*;
 
-fn broker(store: &BlobRef, cluster: &str, data: &Path, from: Option<(&str, u8)>) -> OwnedStore {
-    fs::create_dir_all(data).unwrap();
-    let found = match from {
-        None => DataDirState::Empty,
-        Some((cluster, incarnation)) => DataDirState::Restored(RestoreMarker {
-            backup_id: BackupId(1),
-            cut: 0,
-            timeline: None,
-            cluster_id: cluster.to_owned(),
-            incarnation: Incarnation([incarnation; 16]),
-            nonce: String::new(),
-            partition_count: 1,
-            message_partitions: None,
-            partitions: Vec::new(),
-            added_partitions: 0,
-            restored_at_ms: 1,
-            started_at_ms: None,
-            key_ceiling: 0,
-            next_timeline: 0,
-            layout: None,
-        }),
-    };
-    OwnedStore::new(Arc::clone(store), (cluster, 1), data, &found)
+/// The connected brokers.
+#[derive(Debug)]
+pub(super) struct Others(pub Vec<Weak<OwnedStore>>);
+
+impl Others {
+    fn each<T>(&self, read: impl Fn(&OwnedStore) -> T) -> Vec<T> {
+        self.0
+            .iter()
+            .filter_map(Weak::upgrade)
+            .map(|one| read(&one))
+            .collect()
+    }
 }
 
-async fn may_use(store: &OwnedStore) {
-    store.checked().await.unwrap();
-}
+impl Peers for Others {
+    fn store_keys(&self) -> BoxFuture<'_, Vec<String>> {
+        Box::pin(async { self.each(OwnedStore::key_or_token) })
+    }
 
-#[tokio::test]
-async fn a_store_that_another_cluster_uses_is_refused_by_name() {
-    let directory = tempfile::tempdir().unwrap();
-    let [one, two] = ["one", "two"].map(|name| directory.path().join(name));
-    let store: BlobRef = Arc::new(MemoryBlobStore::new());
-    may_use(&broker(&store, "orders", &one, None)).await;
-    for name in ["orders", "billing"] {
-        let other = broker(&store, name, &two, None);
-        let refused = other.checked().await.unwrap_err().to_string();
-        for part in ["'orders'", one.to_str().unwrap(), "basePath", "takeOver"] {
-            assert!(refused.contains(part), "{refused}");
+    fn writers(&self) -> BoxFuture<'_, Vec<Option<WriterStatus>>> {
+        Box::pin(async { self.each(|it| Some(it.writer_status())) })
+    }
+
+    fn view(&self) -> ClusterView {
+        ClusterView {
+            connected: self.each(|it| it.sessions.own.node),
+            is_member: true,
+            has_leaders: true,
+            ..ClusterView::default()
         }
     }
-    // The owner's broker can still use the store, also after a restart.
-    may_use(&broker(&store, "orders", &one, None)).await;
-
-    let heir = broker(&store, "billing", &two, None);
-    heir.take_over().await.unwrap();
-    may_use(&heir).await;
-    let before = broker(&store, "orders", &one, None).checked().await;
-    assert!(before.unwrap_err().to_string().contains("'billing'"));
 }
 
-#[tokio::test]
-async fn a_restored_cluster_goes_on_with_its_store() {
-    let directory = tempfile::tempdir().unwrap();
-    let at = |name: &str| directory.path().join(name);
-    let store: BlobRef = Arc::new(MemoryBlobStore::new());
-    may_use(&broker(&store, "orders", &at("old"), None)).await;
-    for node in ["new-0", "new-1"] {
-        may_use(&broker(&store, "orders", &at(node), Some(("orders", 7)))).await;
+fn marker(cluster: &str) -> RestoreMarker {
+    RestoreMarker {
+        backup_id: BackupId(1),
+        cut: 0,
+        timeline: None,
+        cluster_id: cluster.to_owned(),
+        incarnation: Incarnation([7; 16]),
+        nonce: String::new(),
+        partition_count: 1,
+        message_partitions: None,
+        partitions: Vec::new(),
+        added_partitions: 0,
+        restored_at_ms: 1,
+        started_at_ms: None,
+        key_ceiling: 0,
+        next_timeline: 0,
+        layout: None,
     }
-    let old = broker(&store, "orders", &at("old"), None).checked().await;
-    assert!(old.is_err(), "two lives of a cluster share no store");
-    let stranger = broker(&store, "billing", &at("stranger"), Some(("billing", 8)));
-    assert!(stranger.checked().await.is_err());
+}
+
+pub(super) fn claimant<'a>(cluster: &'a str, directory: &'a Path) -> Claimant<'a> {
+    Claimant {
+        cluster,
+        cluster_size: 1,
+        can_rejoin: true,
+        node: 0,
+        place: place(directory),
+        directory,
+        marker: None,
+    }
+}
+
+pub(super) async fn open(store: &BlobRef, broker: Claimant<'_>) -> Arc<OwnedStore> {
+    let data = StartingData {
+        directory: broker.directory,
+        marker: broker.marker,
+        is_first_run: fs::create_dir(broker.directory).is_ok(),
+    };
+    let owned = OwnedStore::new(Arc::clone(store), broker);
+    owned.activate(data).await.unwrap();
+    Arc::new(owned)
+}
+
+async fn connect(
+    store: &BlobRef,
+    broker: Claimant<'_>,
+    peers: &[&Arc<OwnedStore>],
+) -> Arc<OwnedStore> {
+    let owned = open(store, broker).await;
+    owned.meet_others(Arc::new(Others(
+        peers.iter().copied().map(Arc::downgrade).collect(),
+    )));
+    owned
+}
+
+/// A single broker, possibly restored from the backup of a cluster with the name `from`.
+pub async fn broker(
+    store: &BlobRef,
+    cluster: &str,
+    data: &Path,
+    from: Option<&str>,
+) -> Arc<OwnedStore> {
+    let marker = from.map(marker);
+    connect(
+        store,
+        Claimant {
+            marker: marker.as_ref(),
+            ..claimant(cluster, data)
+        },
+        &[],
+    )
+    .await
+}
+
+/// Returns the number of its timeline.
+async fn owns(broker: &OwnedStore) -> u32 {
+    broker.require(Access::Write).await.unwrap();
+    broker.timeline().lock().unwrap().number
+}
+
+async fn refusal(broker: &OwnedStore) -> String {
+    broker.require(Access::Write).await.unwrap_err().to_string()
+}
+
+/// A store, its owner, and the paths of data directories.
+async fn owned() -> (BlobRef, Arc<OwnedStore>, impl Fn(&str) -> PathBuf) {
+    let (store, directory): (BlobRef, _) = (
+        Arc::new(MemoryBlobStore::new()),
+        tempfile::tempdir().unwrap(),
+    );
+    let at = move |name: &str| directory.path().join(name);
+    let old = broker(&store, "orders", &at("old"), None).await;
+    assert_eq!(owns(&old).await, 1);
+    (store, old, at)
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_former_owner_changes_no_backup_after_a_take_over() {
-    let directory = tempfile::tempdir().unwrap();
-    let store: BlobRef = Arc::new(MemoryBlobStore::new());
-    let [old, new] = ["old", "new"].map(|name| directory.path().join(name));
-    let old = Arc::new(broker(&store, "orders", &old, None));
-    let guarded = GuardedStore::new(Arc::clone(&store), old);
-    let path = "backups/1/manifest.json".to_owned();
+async fn a_store_that_another_cluster_uses_is_refused_by_name() {
+    let (store, _, at) = owned().await;
+    fs::create_dir(at("used")).unwrap();
+    for (name, data, from) in [
+        ("billing", "new", None),
+        ("billing", "restored", Some("billing")),
+        ("orders", "used", None),
+    ] {
+        let other = broker(&store, name, &at(data), from).await;
+        let refused = refusal(&other).await;
+        for part in [
+            "'orders'",
+            at("old").to_str().unwrap(),
+            "basePath",
+            "takeOver",
+        ] {
+            assert!(refused.contains(part), "{refused}");
+        }
+        assert_eq!(other.permit().commands, Admission::Accept);
+    }
+    let heir = broker(&store, "billing", &at("new"), None).await;
+    heir.choose().await.unwrap();
+    assert_eq!(owns(&heir).await, 2);
+    let old = broker(&store, "orders", &at("old"), None).await;
+    assert!(refusal(&old).await.contains("an operator has given"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_owner_returns_after_a_test_restore_and_reports_the_fork() {
+    let (store, _, at) = owned().await;
+    assert_eq!(
+        owns(&*broker(&store, "orders", &at("test"), Some("orders")).await).await,
+        2
+    );
+    let old = broker(&store, "orders", &at("old"), None).await;
+    assert_eq!((owns(&old).await, old.fork()), (1, Some(2)));
+    old.choose().await.unwrap();
+    assert_eq!(old.problem(), None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_displaced_owner_only_completes_its_archive() {
+    let (store, old, at) = owned().await;
+    let guarded = GuardedStore::new(Arc::clone(&store), old.clone());
+    let path = "backups/1/note".to_owned();
     guarded.put(&path, "one".into()).await.unwrap();
-    may_use(&broker(&store, "orders", &new, Some(("orders", 7)))).await;
+    let new = broker(&store, "orders", &at("new"), Some("orders")).await;
+    owns(&new).await;
+    tokio::spawn(Arc::clone(&new).run());
     tokio::time::advance(FENCE_INTERVAL).await;
     let deleted = guarded.delete(std::slice::from_ref(&path)).await;
     assert!(deleted.unwrap_err().to_string().contains("takeOver"));
     assert!(guarded.put(&path, "two".into()).await.is_err());
     assert_eq!(store.get(&path).await.unwrap(), "one");
+    guarded
+        .put(
+            &format!("journal/{}/segment", old.key().unwrap()),
+            "tail".into(),
+        )
+        .await
+        .unwrap();
+    owns(&new).await;
+    assert_eq!(
+        (old.permit().commands, new.fork()),
+        (Admission::Refuse, Some(1))
+    );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn timelines_with_one_number_in_two_stores_have_different_ids() {
-    let directory = tempfile::tempdir().unwrap();
-    let mut names = Vec::new();
-    for name in ["original", "copy"] {
-        let store: BlobRef = Arc::new(MemoryBlobStore::new());
-        let owned = broker(
-            &store,
-            "orders",
-            &directory.path().join(name),
-            Some(("orders", 7)),
-        );
-        may_use(&owned).await;
-        names.push(*owned.timeline().lock().unwrap());
-    }
-    assert_eq!(names[0].number, names[1].number);
-    assert_ne!(names[0].id, names[1].id);
+    let [first, second] =
+        [owned().await.1, owned().await.1].map(|it| *it.timeline().lock().unwrap());
+    assert!(first.number == second.number && first.id != second.id);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn broker_with_removed_data_keeps_its_backup_store() {
-    let directory = tempfile::tempdir().unwrap();
-    let data = directory.path().join("data");
-    let store: BlobRef = Arc::new(MemoryBlobStore::new());
-    may_use(&broker(&store, "orders", &data, None)).await;
-    fs::remove_dir_all(&data).unwrap();
-    may_use(&broker(&store, "orders", &data, None)).await;
-}
-
-#[derive(Debug)]
-struct Connected(Vec<Arc<OwnedStore>>);
-
-impl Peers for Connected {
-    fn store_keys(&self) -> BoxFuture<'_, Vec<String>> {
-        Box::pin(async { self.0.iter().map(|peer| peer.key_or_token()).collect() })
+    let (store, _, at) = owned().await;
+    fs::remove_dir_all(at("old")).unwrap();
+    for (data, timeline) in [("old", 2), ("elsewhere", 3)] {
+        assert_eq!(
+            owns(&*broker(&store, "orders", &at(data), None).await).await,
+            timeline
+        );
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_late_broker_joins_its_restore_and_a_repetition_gets_a_new_timeline() {
-    let directory = tempfile::tempdir().unwrap();
-    let store: BlobRef = Arc::new(MemoryBlobStore::new());
-    may_use(&broker(
-        &store,
-        "orders",
-        &directory.path().join("old"),
-        None,
-    ))
-    .await;
-    let restored = |name: &str, peers: &[&Arc<OwnedStore>]| {
-        let one = broker(
-            &store,
-            "orders",
-            &directory.path().join(name),
-            Some(("orders", 7)),
-        );
-        one.meet_others(Arc::new(Connected(
-            peers.iter().copied().cloned().collect(),
-        )));
-        Arc::new(OwnedStore {
-            cluster_size: 3.into(),
-            ..one
-        })
+    let ((store, _, at), marker) = (owned().await, marker("orders"));
+    let restored = async |number: u32, peers: &[&Arc<OwnedStore>]| {
+        let data = at(&number.to_string());
+        let one = Claimant {
+            cluster_size: 3,
+            can_rejoin: false,
+            node: number % 10,
+            marker: Some(&marker),
+            ..claimant("orders", &data)
+        };
+        connect(&store, one, peers).await
     };
-    let timeline = async |broker: &OwnedStore| {
-        may_use(broker).await;
-        broker.timeline().lock().unwrap().number
-    };
-    let b = restored("b", &[]);
-    assert!(
-        b.checked()
-            .await
-            .unwrap_err()
-            .to_string()
-            .contains("quorum")
-    );
-    let a = restored("a", &[&b]);
-    assert_eq!(timeline(&a).await, 2);
+    let b = restored(1, &[]).await;
+    assert!(refusal(&b).await.contains("quorum"));
+    let a = restored(0, &[&b]).await;
+    assert_eq!(owns(&a).await, 2);
     // The first broker is gone before the second one has seen the timeline.
-    assert_eq!(timeline(&restored("c", &[&b])).await, 2);
-    assert_eq!((timeline(&b).await, a.repetition().await), (2, None));
+    assert_eq!(owns(&*restored(2, &[&b]).await).await, 2);
+    b.choose().await.unwrap();
+    assert_eq!((owns(&b).await, a.repetition().await), (2, None));
 
-    assert_eq!(timeline(&restored("b2", &[&restored("c2", &[])])).await, 3);
+    let c = restored(12, &[]).await;
+    assert_eq!(owns(&*restored(11, &[&c]).await).await, 3);
     assert_eq!(a.repetition().await, Some(3));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_take_over_joins_the_timeline_that_its_cluster_has_just_begun() {
-    let directory = tempfile::tempdir().unwrap();
-    let store: BlobRef = Arc::new(MemoryBlobStore::new());
-    let open = |name: &str, from| broker(&store, "orders", &directory.path().join(name), from);
-    may_use(&open("old", None)).await;
-    let [a, b] = ["a", "b"].map(|name| Arc::new(open(name, Some(("orders", 7)))));
-    a.meet_others(Arc::new(Connected(vec![Arc::clone(&b)])));
-    may_use(&a).await;
-    b.take_over().await.unwrap();
-    assert_eq!(b.timeline().lock().unwrap().number, 2);
-    assert_eq!(b.key(), a.key());
-}
-
-/// The broker of a cluster that was promoted from `old` without the store.
-fn promoted(store: &BlobRef, old: &OwnedStore, data: &Path) -> OwnedStore {
-    let mut new = broker(store, "west", data, Some(("east", 7)));
-    new.restored.as_mut().unwrap().origin.from = old.key();
-    let owner = StoreOwner {
-        cluster: "west".to_owned(),
-        key: "promoted".to_owned(),
-        place: String::new(),
-        revision: StoreOwner::UNRECORDED,
-    };
-    write_store_owner(data, &owner).unwrap();
-    new
-}
-
-#[tokio::test(start_paused = true)]
 async fn superseded_cluster_may_only_complete_its_archive() {
-    let directory = tempfile::tempdir().unwrap();
-    let at = |name: &str| directory.path().join(name);
-    let store: BlobRef = Arc::new(MemoryBlobStore::new());
-    let old = Arc::new(broker(&store, "east", &at("old"), None));
-    may_use(&old).await;
-    may_use(&promoted(&store, &old, &at("new"))).await;
+    let (store, old, at) = owned().await;
+    let (data, marker) = (
+        at("new"),
+        RestoreMarker {
+            timeline: old.key(),
+            ..marker("orders")
+        },
+    );
+    fs::create_dir(&data).unwrap();
+    write_store_owner(
+        &data,
+        &StoreOwner {
+            revision: StoreOwner::UNRECORDED,
+            ..old.as_owner("promoted")
+        },
+    )
+    .unwrap();
+    owns(
+        &*connect(
+            &store,
+            Claimant {
+                marker: Some(&marker),
+                ..claimant("west", &data)
+            },
+            &[],
+        )
+        .await,
+    )
+    .await;
     tokio::time::advance(CHECK_INTERVAL).await;
 
-    let keyless = Arc::new(broker(&store, "east", &at("keyless"), None));
-    keyless.meet_others(Arc::new(Connected(vec![Arc::clone(&old)])));
+    let keyless = connect(&store, claimant("orders", &at("keyless")), &[&old]).await;
     let own = format!("journal/{}/segment", old.key().unwrap());
-    for owned in [old, keyless] {
-        let refusal = owned.take_over().await.unwrap_err().to_string();
+    for owned in [keyless, old] {
+        let refusal = owned.choose().await.unwrap_err().to_string();
         assert!(refusal.contains("only return as a standby"), "{refusal}");
         let guarded = GuardedStore::new(Arc::clone(&store), owned.clone());
         guarded.put(&own, "tail".into()).await.unwrap();
         assert_eq!(guarded.get(&own).await.unwrap(), "tail");
-        for path in ["journal/promoted/segment", "backups/2/manifest.json", OWNER] {
+        for path in [
+            "journal/promoted/segment",
+            "backups/2/manifest.json",
+            StoreOwner::PATH,
+        ] {
             assert!(guarded.put(path, "other".into()).await.is_err(), "{path}");
         }
         assert!(guarded.delete(std::slice::from_ref(&own)).await.is_err());
-        assert!(owned.take_over_from_undone().await.is_err());
     }
 }

@@ -195,3 +195,36 @@ fn restored_copy_replaces_a_running_primary_only_by_command() {
     await_active(&b);
     await_standby(original, |status| status["active"] == false);
 }
+
+#[test]
+fn a_fork_is_reported_everywhere_until_one_command_decides_it() {
+    let (a, mut b) = (primary(1, 1), primary(1, 1));
+    b.set(STORE, a.places[0].variable(STORE));
+    let (production, test, c) = (&a.places[0], &b.places[0], standby_of(&a, 1, 1));
+    let broker = production.start();
+    deploy(production);
+    production.insist(&["backup", "take", "--wait"]);
+    assert_eq!(broker.stop(), Some(0));
+    test.skep(&["restore"]);
+    let broker = test.start();
+    let tested = create(test, 3);
+    assert_eq!(broker.stop(), Some(0));
+
+    let _brokers = (production.start(), start_standby(&c));
+    create(production, 5);
+    await_problem(&c.places[0], "has forked");
+    eventually(|| {
+        let status = production.skep(&["status"]);
+        status.ends_with("Run: skep backup choose\n").then_some(()).ok_or(status)
+    });
+    let (_, refusal) = production.fails(&["restore", "cluster", "--dry-run"]);
+    let preview = production.skep(&["backup", "choose", "--dry-run"]);
+    for text in [refusal, preview] {
+        assert!(text.contains(test.data().to_str().unwrap()), "{text}");
+        assert_eq!(text.matches("records since the fork").count(), 2, "{text}");
+    }
+    production.skep(&["backup", "choose", "--timeline=2", "--yes"]);
+    assert_eq!(each_once(&tested, production), 3);
+    production.skep(&["restore", "cluster", "--dry-run"]);
+    await_standby(&c.places[0], |it| !it["problems"].to_string().contains("has forked"));
+}

@@ -1,0 +1,409 @@
+//! Reads the facts that `skep_ownership` decides on.
+
+use std::time::Duration;
+
+use futures::future::OptionFuture;
+use skep_admin::{Ownership, WriterStatus};
+use skep_backup::history::layouts::StoredLayout;
+use skep_backup::history::{Cause, Head, History, Recorded, WriterSession, other_part, read_owner};
+use skep_backup::testkit::Bug;
+use skep_backup::{BackupError, BackupState, ChunkHash, RetryPolicy, StoreOwner, read_backup};
+use skep_ownership::{
+    BranchMark, Cluster, Facts, Kinship, Log, Membership, Presence, Request, Session, Verdict,
+};
+use skep_protocol::quorum;
+use skep_system::clock::now_ms;
+use tokio::time::Instant;
+
+use super::{OwnedStore, hexadecimal, is_pod, line};
+use crate::store::activation::timeline_name;
+use crate::store::peers::RESTORED;
+
+/// How long a quorum without a log waits for the other brokers.
+const ALL_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The history and the owner of the store.
+#[derive(Clone)]
+pub(super) struct Stored {
+    pub head: Head,
+    pub owner: Option<StoreOwner>,
+    /// The same with the backups, unless the cluster is plainly the owner.
+    pub recorded: Option<Recorded>,
+    /// The key in `owner.json`.
+    pub stated: Option<String>,
+    /// The cluster whose backups a store without an owner has, if it is another one.
+    pub stranger: Option<StoreOwner>,
+    /// The cause to record, if the cluster was promoted and this history does not say so.
+    pub promotion: Option<Cause>,
+    /// The number of the owner's brokers, if it matters and is known; otherwise 0.
+    owners_size: u32,
+}
+
+/// The facts, with the details that actions need.
+pub(super) struct Observation {
+    pub facts: Facts<String>,
+    pub session: WriterSession,
+    pub stored: Stored,
+    pub peers: Vec<Option<WriterStatus>>,
+    /// The keys or tokens of the peers, if this broker has no key.
+    pub tokens: Vec<String>,
+    pub ownership: Option<Ownership>,
+    /// The newest open branch besides the current timeline.
+    pub fork: Option<u32>,
+}
+
+/// The key of a log that branches from another during a session. All members derive the same one.
+pub(super) fn branch_key(log: &str, session: &WriterSession) -> String {
+    let hash = ChunkHash::of(format!("{log}/{}", session.id).as_bytes());
+    hexadecimal(&hash.as_bytes()[..16])
+}
+
+/// The logs that have one of these keys, or were begun with one of these tokens.
+pub(super) fn logs_of(history: &History, names: &[String]) -> Vec<String> {
+    let is_named = |key: &String| names.iter().any(|it| it.trim_end_matches(RESTORED) == key);
+    let all = history.all().iter().filter(|it| !it.log.is_empty());
+    all.filter(|it| is_named(&it.log) || it.members.iter().any(is_named))
+        .map(|it| it.log.clone())
+        .collect()
+}
+
+impl Stored {
+    /// The search for a successor is slow in a long history, so only the `relevant` logs have one.
+    fn summary(&self, relevant: [Option<&String>; 2]) -> skep_ownership::History<String> {
+        let history = &self.head.history;
+        let first = history
+            .all()
+            .iter()
+            .filter(|it| history.first_of(&it.log) == Some(it));
+        let logs = first.map(|it| Log {
+            id: it.log.clone(),
+            mark: history.mark_of(&it.log),
+            is_superseded: relevant.contains(&Some(&it.log))
+                && history.successor_of(&it.log).is_some(),
+        });
+        skep_ownership::History {
+            revision: self.head.revision,
+            logs: logs.collect(),
+            current: self.owner.as_ref().map(|it| it.key.clone()),
+        }
+    }
+
+    /// Release 0.2.0 noted a rollback only in the session.
+    fn fork(&self, session: &WriterSession) -> Option<u32> {
+        let history = &self.head.history;
+        let noted = session
+            .abandoned
+            .and_then(|it| history.get(it))
+            .filter(|it| {
+                history.mark_of(&it.log) != Some(BranchMark::Rejected)
+                    && history
+                        .current()
+                        .is_some_and(|current| current.log == session.log)
+            });
+        history.open_branches().last().or(noted).map(|it| it.number)
+    }
+}
+
+impl OwnedStore {
+    /// The content of `owner.json`; `None` also if it is damaged, since the history has a copy.
+    pub(super) async fn stated_owner(&self) -> Result<Option<StoreOwner>, BackupError> {
+        match read_owner(&*self.store, &RetryPolicy::never()).await {
+            Err(BackupError::Damaged { .. }) => Ok(None),
+            read => read,
+        }
+    }
+
+    pub(super) async fn recorded(&self) -> Result<Recorded, BackupError> {
+        Recorded::read(&*self.store, now_ms(), &RetryPolicy::never()).await
+    }
+
+    pub(super) async fn read_stored(&self) -> Result<Stored, BackupError> {
+        let (store, retry, key) = (&*self.store, RetryPolicy::never(), self.key());
+        let (owner, head) = futures::try_join!(self.stated_owner(), Head::read(store, &retry))?;
+        let mut stored = Stored {
+            stated: owner.as_ref().map(|it| it.key.clone()),
+            head,
+            owner,
+            recorded: None,
+            stranger: None,
+            promotion: None,
+            owners_size: 0,
+        };
+        let current = stored.head.history.current().map(|it| &it.log);
+        if current.is_some() && stored.stated.as_ref() == current && key.as_ref() == current {
+            return Ok(stored);
+        }
+        let recorded = self.recorded().await?;
+        (stored.head, stored.owner) = (recorded.head(), recorded.owner.clone());
+        match (&recorded.owner, &key) {
+            (_, Some(log)) if recorded.history.successor_of(log).is_some() => {}
+            (_, Some(log)) if other_part::supersedes(store, log).await? => {
+                return Err(self.error(other_part::ADVICE).into());
+            }
+            _ if self.is_unrecorded_promotion(&recorded.history) => {
+                stored.promotion = Some(Cause::Promotion)
+            }
+            (Some(owner), Some(log)) if other_part::replaces(store, &owner.key, log).await? => {
+                stored.promotion = Some(Cause::TakeOver);
+            }
+            (Some(owner), None) if self.restored.is_none() => {
+                let layouts = StoredLayout::of_log(store, &owner.key, &retry).await?;
+                stored.owners_size = layouts.last().map_or(0, |it| it.layout.size());
+            }
+            (Some(_), _) => {}
+            (None, _) => stored.stranger = self.stranger(&recorded).await?,
+        }
+        stored.recorded = Some(recorded);
+        Ok(stored)
+    }
+
+    /// Whether this cluster was promoted without the store, from a log of this store.
+    pub(super) fn is_unrecorded_promotion(&self, history: &History) -> bool {
+        let from = self
+            .restored
+            .as_ref()
+            .and_then(|it| it.origin.from.as_deref());
+        let own = self
+            .cached_owner()
+            .filter(|it| it.revision == StoreOwner::UNRECORDED);
+        from.zip(own).is_some_and(|(from, own)| {
+            history.first_of(from).is_some() && history.first_of(&own.key).is_none()
+        })
+    }
+
+    fn is_named(&self, cluster: &str) -> bool {
+        cluster == self.cluster || self.restored.iter().any(|from| from.cluster == cluster)
+    }
+
+    /// Release fd00b61 recorded no owner, so the name in its newest backup counts. An import has
+    /// none either: a cluster with a log of its own must have been restored from it.
+    async fn stranger(&self, recorded: &Recorded) -> Result<Option<StoreOwner>, BackupError> {
+        let mut backups = recorded.backups.iter();
+        let Some(id) = backups
+            .rfind(|it| it.state == BackupState::Completed)
+            .map(|it| it.backup_id)
+        else {
+            return Ok(None);
+        };
+        let manifest = match read_backup(&*self.store, id, &RetryPolicy::never()).await {
+            Ok((manifest, _)) => manifest,
+            Err(error) if error.is_transient() => return Err(error),
+            Err(_) => return Ok(None),
+        };
+        let cluster = line(&manifest.cluster_id);
+        let is_restored = self.restored.iter().any(|it| it.origin.backup_id == id);
+        let place = match (self.key(), &self.restored) {
+            (None, _) if !self.is_named(&cluster) => "an unknown place".to_owned(),
+            (Some(_), _) | (_, Some(_)) if manifest.is_import() && !is_restored => {
+                format!("the imported backup {id}")
+            }
+            _ => return Ok(None),
+        };
+        Ok(Some(StoreOwner {
+            cluster,
+            place,
+            ..self.as_owner("")
+        }))
+    }
+
+    /// Whether so many brokers, with this one, are a majority.
+    pub(super) fn is_quorum(&self, brokers: usize) -> bool {
+        self.view().is_member && quorum::is_majority(brokers, self.cluster_size() as usize)
+    }
+
+    pub(super) async fn hear_peers(&self) -> Vec<Option<WriterStatus>> {
+        let Some(peers) = self.peers.get() else {
+            return Vec::new();
+        };
+        let all = peers.writers().await;
+        for peer in all.iter().flatten() {
+            self.continuity.hear(&peer.evidence);
+        }
+        all
+    }
+
+    /// The keys or tokens of this broker and the connected ones.
+    pub(super) async fn tokens(&self) -> Vec<String> {
+        let mut all = match self.peers.get() {
+            Some(peers) => peers.store_keys().await,
+            None => Vec::new(),
+        };
+        all.push(self.continuity.activation().token);
+        all
+    }
+
+    /// Adds the cluster's facts to those of the store. The session was read after `read_at`.
+    pub(super) async fn observe(
+        &self,
+        session: WriterSession,
+        stored: Stored,
+        read_at: Instant,
+        request: Option<Request>,
+    ) -> Result<Observation, BackupError> {
+        let (log, view) = (self.key(), self.view());
+        let tokens = OptionFuture::from(log.is_none().then(|| self.tokens())).await;
+let tokens = tokens.unwrap_or_default();
+        let peers = self.hear_peers().await;
+        let ownership = self.latest_ownership(&session, &peers);
+        let membership = match peers.iter().flatten().any(|it| session.has(&it.writer)) {
+            _ if session.has(&self.sessions.own) => Membership::Own,
+            true => Membership::Peer,
+            false => Membership::Outside,
+        };
+        let (fork, history) = (
+            stored.fork(&session),
+            stored.summary([log.as_ref(), Some(&session.log)]),
+        );
+        let key_responses = log.as_ref().map_or(tokens.len(), |_| usize::MAX);
+        let responses = key_responses.min(peers.len() + 1);
+        let presence = match self.is_quorum(responses) {
+            true => Presence::Quorum,
+            _ if view.leads => Presence::Leading,
+            _ => Presence::Minority,
+        };
+        let written = ownership
+            .as_ref()
+            .filter(|it| it.verdict == Verdict::Writer);
+
+        let facts = Facts {
+            session: Session {
+                log: Some(session.log.clone()).filter(|it| !it.is_empty()),
+                membership,
+                may_run: self.sessions.may_run(&session),
+                liveness: self.sessions.liveness(&session, read_at).await?,
+                is_probed: session.asked_by.is_some(),
+                intent: session.intent,
+                former_intent: session.former_intent,
+                is_published: Some(&session.log) == log.as_ref()
+                    && stored.stated == log
+                    && session.abandoned == fork,
+            },
+            history,
+            cluster: Cluster {
+                known_logs: self.known_logs(&stored.head.history, &session, &peers, &tokens),
+                verdict: ownership.as_ref().map(|it| it.verdict),
+                kinship: self.kinship(&stored, &session, &peers),
+                is_restored: self.restored.is_some(),
+                defers: log.is_none() && self.defers(&peers, &tokens),
+                is_in_owners_place: self.is_in_owners_place(&stored, &peers),
+                presence,
+                has_all_responses: responses > view.connected.len(),
+                awaits_brokers: responses < self.cluster_size() as usize
+                    && self.awaits_brokers(&stored),
+                has_leaders: view.has_leaders,
+                comparison: self.continuity.comparison(),
+                tenure: self.sessions.tenure(written.map_or(0, |it| it.revision)),
+                request: stored.promotion.map(|_| Request::Promotion).or(request),
+                log,
+            },
+        };
+        Ok(Observation {
+            facts,
+            session,
+            stored,
+            peers,
+            tokens,
+            ownership,
+            fork,
+        })
+    }
+
+    fn latest_ownership(
+        &self,
+        session: &WriterSession,
+        peers: &[Option<WriterStatus>],
+    ) -> Option<Ownership> {
+        (peers.iter().flatten().map(|it| it.ownership.clone()))
+            .chain([
+                self.ownership(),
+                self.view()
+                    .ownership
+                    .filter(|it| it.store == self.store.location()),
+            ])
+            .flatten()
+            // A later revision is one of a register that has been replaced.
+            .filter(|it| it.revision <= session.revision)
+            .max_by_key(|it| (it.revision, it.verdict))
+    }
+
+    fn known_logs(
+        &self,
+        history: &History,
+        session: &WriterSession,
+        peers: &[Option<WriterStatus>],
+        tokens: &[String],
+    ) -> Vec<String> {
+        let (mut logs, recorded) = (logs_of(history, tokens), self.view().timeline);
+        let id = |log: &String| format!("{:016x}", timeline_name(0, log.as_bytes()).id);
+        let all = history.all().iter().map(|it| &it.log);
+        logs.extend(
+            all.filter(|log| Some(id(log)) == recorded || Bug::TimelineReused.is_planted())
+                .cloned(),
+        );
+        logs.extend(peers.iter().flatten().map(|it| it.evidence.log.clone()));
+        let own = self.key().filter(|_| session.has(&self.sessions.own));
+        logs.extend(own.map(|log| branch_key(&log, session)));
+        logs.retain(|log| !log.is_empty());
+        logs
+    }
+
+    /// A broker with a key knows the cluster's log, and only a restored one knows the branch point.
+    fn defers(&self, peers: &[Option<WriterStatus>], tokens: &[String]) -> bool {
+        peers.iter().flatten().any(|it| !it.evidence.log.is_empty())
+            || self.restored.is_none() && tokens.iter().any(|it| it.ends_with(RESTORED))
+    }
+
+    fn is_in_owners_place(&self, stored: &Stored, peers: &[Option<WriterStatus>]) -> bool {
+        let mut all = peers
+            .iter()
+            .flatten()
+            .map(|it| &it.writer)
+            .chain([&self.sessions.own]);
+        all.any(|it| Some(&it.place) == stored.owner.as_ref().map(|owner| &owner.place))
+    }
+
+    /// No broker can have run on the data of a new restore.
+    fn awaits_brokers(&self, stored: &Stored) -> bool {
+        let current = stored.head.history.current();
+        // Release 6db3a4c5 used the incarnation as the key.
+        let theirs = current.map(|it| it.incarnation.as_ref().unwrap_or(&it.log));
+        self.restored
+            .iter()
+            .all(|own| Some(&own.incarnation) == theirs)
+            && self.started.get_or_init(Instant::now).elapsed() < ALL_TIMEOUT
+    }
+
+    fn kinship(
+        &self,
+        stored: &Stored,
+        session: &WriterSession,
+        peers: &[Option<WriterStatus>],
+    ) -> Kinship {
+        let Some(owner) = &stored.owner else {
+            return stored
+                .stranger
+                .as_ref()
+                .map_or(Kinship::Heir, |_| Kinship::Unrelated);
+        };
+        let peers_have = |test: fn(&WriterStatus) -> bool| peers.iter().flatten().any(test);
+        // A cluster that has run without this store has data of its own.
+        let is_new = self.ownership().is_some() && !peers_have(|it| it.ownership.is_none());
+        // An owner without a session, such as a standby that is just being promoted, cannot answer.
+        let can_probe = session.revision > 0 && ["", &owner.key].contains(&&*session.log);
+        let has_lost_data = !is_pod() && self.is_in_owners_place(stored, peers)
+            || self.is_named(&owner.cluster) && is_new && can_probe;
+        let size = match stored.owners_size {
+            0 => session.members.len() as u32,
+            size => size,
+        };
+        match &self.restored {
+            _ if self.key().is_some() || peers_have(|it| !it.evidence.log.is_empty()) => {
+                Kinship::Unrelated
+            }
+            Some(_) if self.is_named(&owner.cluster) => Kinship::Heir,
+            None if has_lost_data && size > self.cluster_size() => Kinship::Fragment,
+            None if has_lost_data => Kinship::Heir,
+            _ => Kinship::Unrelated,
+        }
+    }
+}

@@ -1,0 +1,289 @@
+//! A cluster of the model: what it observes, and what its actions do.
+
+use skep_explore::Violation;
+use skep_ownership::{
+    Action, Admission, Beginning, BranchMark, Comparison, Decision, Facts, ForkChange, Kinship,
+    Liveness, Log, Membership, Permit, Presence, Request, State, Tenure, Verdict,
+};
+
+use crate::bugs::decide;
+use crate::world::{Session, World, ensure};
+
+/// What outlives a restart.
+#[derive(Clone, Copy, Default, Hash)]
+pub struct Volumes {
+    /// A bit for each unit of work.
+    pub work: u8,
+    pub log: Option<u8>,
+    /// The log in the cache of a second broker, while that is stale.
+    pub stale_log: Option<u8>,
+    /// A log that was begun with its brokers' tokens, or in their session.
+    pub begun: Option<u8>,
+    pub verdict: Option<Verdict>,
+    pub has_diverged: bool,
+    pub is_restored: bool,
+    pub is_fragment: bool,
+    pub request: Option<Request>,
+}
+
+#[derive(Clone, Copy, Default, Hash)]
+pub struct Cluster {
+    pub volumes: Volumes,
+    pub is_running: bool,
+    pub permit: Permit,
+    pub liveness: Liveness,
+    pub tenure: Tenure,
+    pub is_compared: bool,
+    /// Whether it may have acknowledged work, which it archives later.
+    pub has_served: bool,
+    pub has_worked: bool,
+    pub has_archived: bool,
+}
+
+/// A conditional write of the history that is on its way.
+#[derive(Clone, Copy, Hash)]
+pub struct Write {
+    /// `None` once the sender has stopped.
+    pub sender: Option<usize>,
+    /// The cluster that has the sender's volumes.
+    pub site: Option<usize>,
+    log: Option<u8>,
+    work: u8,
+    beginning: Option<Beginning>,
+    change: ForkChange,
+}
+
+impl World {
+    /// The decision of a cluster's first broker, or of the one with the stale cache.
+    pub fn decide(&self, at: usize, is_stale: bool) -> (Facts<u8>, Decision<u8>) {
+        let (cluster, session) = (&self.clusters[at], &self.session);
+        let own = &cluster.volumes;
+        let log = if is_stale { own.stale_log } else { own.log };
+        let mut facts = Facts {
+            session: skep_ownership::Session {
+                log: session.log,
+                membership: if session.holder == Some(at) {
+                    Membership::Own
+                } else {
+                    Membership::Outside
+                },
+                may_run: true,
+                liveness: cluster.liveness,
+                is_probed: false,
+                intent: session.has_intent.then_some(0),
+                former_intent: session.has_former_intent.then_some(0),
+                is_published: session.log == log,
+            },
+            history: self.history.clone(),
+            cluster: skep_ownership::Cluster {
+                log,
+                known_logs: own.log.into_iter().chain(own.begun).collect(),
+                verdict: own.verdict,
+                kinship: if own.is_fragment {
+                    Kinship::Fragment
+                } else {
+                    Kinship::Heir
+                },
+                is_restored: own.is_restored,
+                defers: false,
+                is_in_owners_place: self.owners_site == at,
+                presence: Presence::Quorum,
+                has_all_responses: true,
+                awaits_brokers: false,
+                has_leaders: true,
+                comparison: match (own.has_diverged, cluster.is_compared) {
+                    (true, _) => Comparison::Diverged,
+                    (false, true) => Comparison::Continuous,
+                    (false, false) => Comparison::Pending,
+                },
+                tenure: cluster.tenure,
+                request: own.request,
+            },
+        };
+        let decision = decide(self.bug, &mut facts);
+        (facts, decision)
+    }
+
+    /// Takes one step. Returns whether it had an effect outside the permit.
+    pub fn step(&mut self, at: usize, is_stale: bool) -> Result<bool, Violation> {
+        let (facts, decision) = self.decide(at, is_stale);
+        let (log, cluster) = (facts.cluster.log, &mut self.clusters[at]);
+        let own = &mut cluster.volumes;
+        own.verdict = decision.verdict.or(own.verdict);
+        if !is_stale {
+            cluster.permit = cluster.permit.after(&facts, decision.state);
+            cluster.has_served |= cluster.permit.commands == Admission::Accept;
+        }
+        let mut write = Write {
+            sender: Some(at),
+            site: Some(at),
+            log,
+            work: own.work,
+            beginning: None,
+            change: ForkChange::Keep,
+        };
+        match decision.action {
+            None => {
+                cluster.liveness = Liveness::Unknown;
+                own.request
+                    .take_if(|it| *it != Request::Undo || decision.state == State::Owner);
+                return Ok(false);
+            }
+            Some(Action::Pause | Action::Join) => return Ok(false),
+            Some(Action::Adopt(_)) if is_stale => own.stale_log = None,
+            Some(Action::Adopt(new)) => {
+                (own.stale_log, own.log, own.begun) = (own.log, Some(new), None);
+                (own.has_diverged, cluster.is_compared) = (false, false);
+            }
+            Some(Action::Compare) => {
+                own.has_diverged |=
+                    log.is_some_and(|it| self.archives[usize::from(it)] & !own.work != 0);
+                cluster.is_compared = true;
+            }
+            Some(Action::Diverge) => own.has_diverged = true,
+            Some(Action::Probe) => cluster.liveness = Liveness::Awaited,
+            Some(Action::Acquire) => self.acquire(at, log)?,
+            Some(Action::Intend) => self.session.has_intent = true,
+            Some(Action::Publish) => self.session.log = log,
+            Some(Action::Contest) => {
+                self.history.logs[usize::from(log.unwrap_or(0))].mark = Some(BranchMark::Open);
+                self.next_revision();
+            }
+            Some(Action::Amend(change)) => self.writes.push(Write { change, ..write }),
+            Some(Action::Begin(beginning, change)) => {
+                (write.beginning, write.change) = (Some(beginning), change);
+                self.writes.push(write);
+            }
+        }
+        Ok(true)
+    }
+
+    fn acquire(&mut self, at: usize, log: Option<u8>) -> Result<(), Violation> {
+        let Cluster {
+            volumes, liveness, ..
+        } = self.clusters[at];
+        if volumes.request != Some(Request::Choose) {
+            let is_over = self.session.holder.is_none()
+                || self
+                    .log(self.session.log)
+                    .is_some_and(|it| it.is_superseded);
+            ensure(
+                is_over || liveness == Liveness::Silent,
+                "a running owner stays",
+            )?;
+            ensure(
+                !volumes.verdict.is_some_and(Verdict::is_isolated),
+                "a copy must be chosen",
+            )?;
+            ensure(
+                !volumes.is_fragment || volumes.log.is_some(),
+                "no second cluster",
+            )?;
+            let is_rejected = self
+                .log(log)
+                .is_some_and(|it| it.mark == Some(BranchMark::Rejected));
+            ensure(
+                !is_rejected || volumes.request.is_some() || self.owners_site == at,
+                "a choice lasts",
+            )?;
+        }
+        let has_former_intent = self.session.has_intent || self.session.has_former_intent;
+        self.session = Session {
+            holder: Some(at),
+            log,
+            has_intent: false,
+            has_former_intent,
+        };
+        self.clusters[at].volumes.request = volumes.request.map(Request::once_acquired);
+        self.answer();
+        for other in &mut self.clusters {
+            if other.tenure != Tenure::Never && log.is_some() && other.volumes.log == log {
+                other.tenure = Tenure::Shared;
+            }
+        }
+        (self.clusters[at].tenure, self.clusters[at].liveness) =
+            (Tenure::Exclusive, Liveness::Unknown);
+        Ok(())
+    }
+
+    /// An answer competes with the new session of a cluster whose probe has timed out.
+    pub fn answer(&mut self) {
+        for cluster in self
+            .clusters
+            .iter_mut()
+            .filter(|it| it.liveness != Liveness::Unknown)
+        {
+            cluster.liveness = Liveness::Answered;
+        }
+    }
+
+    /// Revisions are relative: 0 is the present one, and writes for earlier ones fail.
+    pub fn next_revision(&mut self) {
+        self.writes.clear();
+        (self.session.has_intent, self.session.has_former_intent) = (false, false);
+    }
+
+    pub fn add_log(&mut self, work: u8) -> u8 {
+        let id = self.archives.len() as u8;
+        self.archives.push(work);
+        self.history.logs.push(Log {
+            id,
+            mark: None,
+            is_superseded: false,
+        });
+        id
+    }
+
+    pub fn deliver(&mut self, write: Write) -> Result<(), Violation> {
+        let other = self.session.holder.filter(|it| Some(*it) != write.sender);
+        ensure(
+            other.is_none_or(|it| self.clusters[it].permit.state != State::Owner),
+            "no late write",
+        )?;
+        let log = match (write.beginning, write.log) {
+            (Some(Beginning::Resume), Some(log)) => {
+                ensure(
+                    write
+                        .sender
+                        .is_none_or(|it| self.clusters[it].volumes.log == Some(log)),
+                    "no return to an abandoned log",
+                )?;
+                ensure(
+                    !self.history.logs[usize::from(log)].is_superseded,
+                    "a promotion is final",
+                )?;
+                Some(log)
+            }
+            (Some(_), _) => Some(self.add_log(write.work)),
+            (None, log) => log,
+        };
+        for one in &mut self.history.logs {
+            one.mark = match Some(one.id) == log {
+                true => one.mark.filter(|_| write.beginning.is_none()),
+                false => write
+                    .change
+                    .apply(one.mark, Some(one.id) == self.history.current),
+            };
+        }
+        if let Some(beginning) = write.beginning {
+            (self.history.current, self.owners_site) =
+                (log, write.site.unwrap_or(self.owners_site));
+            let finder = match beginning {
+                Beginning::First => write.site,
+                Beginning::Branch => write.sender,
+                Beginning::Resume => None,
+            };
+            finder
+                .into_iter()
+                .for_each(|it| self.clusters[it].volumes.begun = log);
+        }
+        // An operator has restored or chosen. A restore asks after an empty start by a rule of its own.
+        if matches!(write.change, ForkChange::Close | ForkChange::Reject)
+            || write.beginning == Some(Beginning::First)
+        {
+            self.owed = 0;
+        }
+        self.next_revision();
+        Ok(())
+    }
+}

@@ -1,0 +1,32 @@
+//! Checks [`skep_ownership::step`] in every interleaving of two clusters and a standby.
+//!
+//! The model assumes conditional writes, that the comparison with an archive is exact, and that a
+//! write to an archive arrives within a liveness probe. A store outage is a cluster that takes no
+//! steps. The histories test the code around the decision.
+
+mod bugs;
+mod cluster;
+mod world;
+
+use skep_explore::explore;
+
+use crate::bugs::BUGS;
+use crate::world::World;
+
+#[test]
+fn invariants_hold_in_every_state() {
+    let incidents = 3;
+    let states = explore(World::new(incidents, None)).unwrap();
+    println!("{states} states with {incidents} incidents");
+    assert!(states > 100_000);
+}
+
+#[test]
+fn planted_bugs_are_found() {
+    let missed = BUGS.iter().filter(|(bug, incidents, violation)| {
+        let found = explore(World::new(*incidents, Some(*bug)));
+        println!("{bug:?}: {found:?}");
+        found.err().is_none_or(|it| it.violation != *violation)
+    });
+    assert_eq!(Vec::from_iter(missed.map(|it| it.0)), []);
+}
