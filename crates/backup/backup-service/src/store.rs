@@ -11,6 +11,7 @@ mod open;
 mod owner;
 mod peers;
 mod session;
+mod succession;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

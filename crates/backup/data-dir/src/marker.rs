@@ -102,6 +102,9 @@ pub struct RestoreMarker {
     /// The layout with which the cluster starts, if it comes from the backup store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub layout: Option<Box<skep_config::Layout>>,
+    /// The newest restore point of the timeline that was current; 0 if it had none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub newest_ms: Option<u64>,
 }
 
 impl RestoreMarker {

@@ -172,6 +172,11 @@ impl Places {
         Ok(all.collect())
     }
 
+    /// Whether the data from before an in-place restore is kept.
+    pub fn keeps(&self, id: &str) -> bool {
+        names(&self.data.join(KEPT)).is_ok_and(|ids| ids.iter().any(|it| it == id))
+    }
+
     /// The incarnation of what was there before a restore; `None` if that is not kept.
     ///
     /// # Errors

@@ -2,7 +2,9 @@
 
 use skep_admin::{BranchMark, Verdict};
 
-use crate::facts::{Comparison, Facts, Kinship, Liveness, Membership, Presence, Request, Tenure};
+use crate::facts::{
+    Comparison, Facts, Kinship, Liveness, Membership, Presence, Request, Restore, Tenure,
+};
 use crate::permit::State;
 
 /// The result of one step.
@@ -30,12 +32,14 @@ pub enum Action<L> {
     Diverge,
     /// Marks the cluster's log as an open branch.
     Contest,
+    /// Gives a clone's work a timeline of its own, and marks the part before it as an open branch.
+    Split,
     /// Sends a liveness probe.
     Probe,
     /// Adds the broker to the session.
     Join,
-    /// Replaces the session by one of the connected brokers.
-    Acquire,
+    /// Replaces the session by one of the connected brokers, with the log that they will continue.
+    Acquire(Option<L>),
     /// Announces a change of the history in the session.
     Intend,
     /// Writes the next revision of the history, without a new timeline.
@@ -127,6 +131,12 @@ impl<L: Clone + PartialEq> Facts<L> {
                 Comparison::Pending => (State::Waiting, Some(Action::Compare)),
                 _ => (State::Superseded, None),
             },
+            _ if self.cluster.has_unrecorded_twin && self.cluster.presence == Presence::Quorum => {
+                match self.must_branch() {
+                    true => (State::Waiting, Some(Action::Split)),
+                    false => (State::Waiting, Some(Action::Diverge)),
+                }
+            }
             Membership::Own => self.as_member(),
             Membership::Peer => (self.claiming(), Some(Action::Join)),
             Membership::Outside => self.obstacle().unwrap_or_else(|| self.acquire()),
@@ -152,7 +162,8 @@ impl<L: Clone + PartialEq> Facts<L> {
     fn obstacle(&self) -> Option<Next<L>> {
         let (cluster, own) = (&self.cluster, self.history.get(self.cluster.log.as_ref()));
         let is_minority = cluster.presence == Presence::Minority;
-        if self.is_forced() {
+        // An empty broker never displaces its own running cluster.
+        if self.is_forced() && !self.is_fragment() {
             return is_minority.then_some((State::Waiting, None));
         }
         if let Some(next) = self.before_return() {
@@ -160,10 +171,16 @@ impl<L: Clone + PartialEq> Facts<L> {
         }
         let holder = self.history.get(self.session.log.as_ref());
         Some(match (cluster.kinship, self.session.liveness) {
-            _ if self.is_isolated() => (State::Isolated, None),
+            _ if self.is_isolated() && !self.is_fragment() => (State::Isolated, None),
             (Kinship::Unrelated, _) if own.is_none() => (State::Foreign, None),
             _ if is_minority || cluster.defers => (State::Waiting, None),
-            (Kinship::Fragment, _) if own.is_none() => (State::Incomplete, None),
+            (_, liveness)
+                if self.is_fragment()
+                    && (cluster.request != Some(Request::Choose)
+                        || liveness == Liveness::Answered) =>
+            {
+                (State::Incomplete, None)
+            }
             _ if holder.is_some_and(|it| it.is_superseded) && self.has_title() => return None,
             (_, Liveness::Unknown) => (State::Waiting, Some(Action::Probe)),
             (_, Liveness::Awaited) => (State::Probing, Some(Action::Pause)),
@@ -177,7 +194,7 @@ impl<L: Clone + PartialEq> Facts<L> {
         let (cluster, own) = (&self.cluster, self.history.get(self.cluster.log.as_ref())?);
         let has_written = cluster.tenure == Tenure::Exclusive;
         if !self.is_displaced()
-            || cluster.request == Some(Request::Undo)
+            || cluster.request == Some(Request::InPlace)
             || self.is_isolated() && !has_written
         {
             return None;
@@ -206,7 +223,12 @@ impl<L: Clone + PartialEq> Facts<L> {
                 && self.shares_log();
         match has_twin && self.cluster.log.is_some() && !self.must_branch() {
             true => (State::Waiting, Some(Action::Diverge)),
-            false => (State::Waiting, Some(Action::Acquire)),
+            false => (
+                State::Waiting,
+                Some(Action::Acquire(
+                    self.cluster.log.clone().filter(|_| !self.must_branch()),
+                )),
+            ),
         }
     }
 
@@ -234,19 +256,25 @@ impl<L: Clone + PartialEq> Facts<L> {
         let (cluster, own) = (&self.cluster, self.history.get(self.cluster.log.as_ref()));
         let is_chosen = matches!(cluster.request, Some(Request::Choose | Request::Accept));
         let (beginning, fork) = match (&cluster.log, cluster.comparison) {
-            (None, _) if cluster.is_restored => (Beginning::First, ForkChange::Close),
-            (None, _) => (Beginning::First, ForkChange::Keep),
+            (None, _) => (
+                Beginning::First,
+                match cluster.restore {
+                    Some(Restore::Informed) => ForkChange::Close,
+                    Some(Restore::Outdated) => ForkChange::Open,
+                    None => ForkChange::Keep,
+                },
+            ),
             _ if own.is_none() || self.history.current.is_none() => {
                 (Beginning::Resume, ForkChange::Keep)
             }
             (_, Comparison::Recovered) if self.has_title() => (Beginning::Branch, ForkChange::Keep),
             _ if self.must_branch() => (Beginning::Branch, ForkChange::Open),
             _ if self.has_title() => {
-                let mut others = self.history.logs.iter().filter(|it| Some(*it) != own);
-                let is_due = is_chosen && others.any(|it| it.mark != Some(BranchMark::Rejected));
+                let decided = |log| (Some(log) != own).then_some(BranchMark::Rejected);
+                let is_due = is_chosen && self.history.logs.iter().any(|it| it.mark != decided(it));
                 return is_due.then_some(Action::Amend(ForkChange::Reject));
             }
-            _ if cluster.request.is_some() => (Beginning::Resume, ForkChange::Close),
+            _ if cluster.request.is_some() => (Beginning::Resume, ForkChange::Keep),
             _ => (Beginning::Resume, ForkChange::Open),
         };
         let fork = if is_chosen { ForkChange::Reject } else { fork };
@@ -268,11 +296,15 @@ impl<L: Clone + PartialEq> Facts<L> {
         )
     }
 
+    fn is_fragment(&self) -> bool {
+        self.cluster.log.is_none() && self.cluster.kinship == Kinship::Fragment
+    }
+
     fn shares_log(&self) -> bool {
         self.cluster.log.is_some() && self.session.log == self.cluster.log
     }
 
-    pub(crate) fn must_branch(&self) -> bool {
+    fn must_branch(&self) -> bool {
         matches!(
             self.cluster.comparison,
             Comparison::Recovered | Comparison::Diverged

@@ -104,8 +104,12 @@ pub struct Cluster<L> {
     pub verdict: Option<Verdict>,
     /// The relation of its data to the owner's. It counts only for a log that the history lacks.
     pub kinship: Kinship,
-    /// Whether its data comes from a restore.
-    pub is_restored: bool,
+    /// The restore that its data comes from.
+    pub restore: Option<Restore>,
+    /// Whether the register shows it as the last writer of its log, in these very places.
+    pub is_original: bool,
+    /// Whether a clone has continued its log elsewhere, which the history does not say yet.
+    pub has_unrecorded_twin: bool,
     /// Whether a connected broker knows better where the data comes from.
     pub defers: bool,
     /// Whether a broker has the owner's host and data directory.
@@ -124,6 +128,15 @@ pub struct Cluster<L> {
     pub tenure: Tenure,
     /// An operator's request that is not recorded in the history yet.
     pub request: Option<Request>,
+}
+
+/// What the operator knew when a cluster was restored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Restore {
+    /// All work that the restore leaves behind.
+    Informed,
+    /// The store has got other work since, or has a fork after the restore point.
+    Outdated,
 }
 
 /// The relation of a cluster without a timeline to the store.
@@ -181,8 +194,8 @@ pub enum Request {
     Choose,
     /// To reject them once it is the owner.
     Accept,
-    /// To return to its log, after the undo of a restore.
-    Undo,
+    /// To succeed itself, after an in-place restore or an undo.
+    InPlace,
     /// To record a promotion that was made without this history.
     Promotion,
 }

@@ -1,6 +1,6 @@
 //! What each state allows.
 
-use crate::facts::{Facts, Tenure};
+use crate::facts::{Comparison, Facts, Tenure};
 
 /// A cluster's relation to its backup store.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -54,7 +54,7 @@ impl State {
                 "The backup store belongs to another cluster. Give this one its own basePath"
             }
             State::Incomplete => {
-                "This broker has no data, and refuses commands: its cluster has more brokers, which may be running. To rejoin them, set zeebe.broker.cluster.initialContactPoints and restart it with an empty data directory. If they are lost, restore a backup. To continue without the data, run 'skep backup choose'"
+                "This broker has no data, and refuses commands: its cluster has more brokers, which may be running. To rejoin them, set zeebe.broker.cluster.initialContactPoints and restart it with an empty data directory. If they are lost, run 'skep restore cluster'. To continue without the data instead, run 'skep backup choose'"
             }
             State::Isolated => {
                 "This cluster is isolated and refuses commands, because another cluster was running with its backup store. For a test, start it with --drill; as a separate cluster, it needs its own basePath. To replace the other one, run 'skep backup choose' here"
@@ -146,7 +146,8 @@ impl Permit {
             State::Superseded => !is_isolated && facts.cluster.tenure != Tenure::Shared,
             _ => {
                 state.needs_choice()
-                    && facts.cluster.tenure == Tenure::Exclusive
+                    && (facts.cluster.tenure == Tenure::Exclusive
+                        || facts.cluster.is_original && facts.cluster.has_leaders)
                     && facts.is_displaced()
             }
         };
@@ -155,7 +156,7 @@ impl Permit {
             commands,
             is_isolated,
             has_title: facts.has_title(),
-            completes_archive: is_last_writer && !facts.must_branch(),
+            completes_archive: is_last_writer && facts.cluster.comparison == Comparison::Continuous,
             is_store_full: false,
         }
     }

@@ -132,6 +132,7 @@ struct Found {
     timeline: Option<String>,
     key_ceiling: u64,
     next_timeline: u32,
+    newest_ms: Option<u64>,
     /// See [`Restored`].
     number: Option<u32>,
     notes: Vec<String>,
@@ -327,6 +328,7 @@ async fn find(
         timeline,
         notes,
     } = plan(&mut planner, wanted.point, wanted.timeline).await?;
+    let newest_ms = planner.newest_ms().await.ok();
     let recorded = planner.recorded();
     let timelines = recorded.history.all().len() as u32;
     let is_by_time = matches!(wanted.point, WantedPoint::At(_) | WantedPoint::Newest);
@@ -376,6 +378,7 @@ async fn find(
         timeline: moment.timeline.clone(),
         key_ceiling: key_ceiling(&**store, &recorded.backups, &search.retry).await?,
         next_timeline: timelines + 1,
+        newest_ms,
         number: (timelines > 1 && moment.cut.is_some()).then_some(timeline),
         notes: notes.into_iter().map(|note| note.text).collect(),
         partition_count,
@@ -418,6 +421,7 @@ fn marker(found: &Found, nonce: &str) -> RestoreMarker {
         started_at_ms: None,
         key_ceiling: found.key_ceiling,
         next_timeline: found.next_timeline,
+        newest_ms: found.newest_ms,
         layout: found.chosen.layout.clone().map(Box::new),
     }
 }

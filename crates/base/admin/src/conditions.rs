@@ -115,7 +115,7 @@ kinds! {
     Isolated, "ISOLATED", Critical,
         "If this cluster is the right one, run 'skep backup choose'. Otherwise stop it.";
     Fork, "FORK", Warning,
-        "Run 'skep backup choose', which compares the branches first. Until then, a restore asks for one.";
+        "Run 'skep backup choose', which compares the branches first. Until then, a restore asks for one, and retention pauses.";
     NoConditionalWrites, "NO_CONDITIONAL_WRITES", Notice,
         "For a standby, use a store with conditional writes; 'skep backup check-store' tests one.";
     Membership, "MEMBERSHIP", Warning,

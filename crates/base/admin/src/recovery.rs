@@ -213,4 +213,6 @@ pub struct Branch {
     pub newest_ms: Option<u64>,
     /// The number of its records since the last restore point before the fork, if that is known.
     pub records: Option<u64>,
+    /// The number of all its records, if that is known.
+    pub total_records: Option<u64>,
 }

@@ -52,7 +52,7 @@ impl Storage {
         if data.is_copy() && !starting.is_first_run {
             continuity.jump_keys();
         }
-        startup::take_store_over(config, store.as_ref());
+        startup::take_store_over(config, store.as_ref(), data.restored());
         Ok(Storage {
             store,
             data,

@@ -34,6 +34,7 @@ use crate::store::check::{ROUTE, foreign_store, line, unproven_owner};
 use crate::store::continuity::Continuity;
 use crate::store::peers::{ClusterView, Peers, RESTORED};
 use crate::store::session::Sessions;
+use crate::store::succession::Succession;
 
 /// How long a recovery waits for the ends of the archives.
 const LOSS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -64,6 +65,9 @@ struct Restored {
     cluster: String,
     incarnation: String,
     origin: Origin,
+    /// The newest restore point when it was made, and the number of the next timeline then.
+    newest_ms: Option<u64>,
+    next_timeline: u32,
 }
 
 /// A store that a broker can use only as far as its permit allows.
@@ -78,6 +82,8 @@ pub struct OwnedStore {
     restored: Option<Restored>,
     continuity: Arc<Continuity>,
     sessions: Sessions,
+    /// With the id of the session in which it was determined.
+    succession: Mutex<(String, Succession)>,
     peers: OnceLock<Arc<dyn Peers>>,
     /// When it first waited for other brokers.
     started: OnceLock<Instant>,
@@ -129,6 +135,8 @@ impl OwnedStore {
             restored: marker.map(|marker| Restored {
                 cluster: line(&marker.cluster_id),
                 incarnation: hexadecimal(&marker.incarnation.0),
+                newest_ms: marker.newest_ms,
+                next_timeline: marker.next_timeline,
                 origin: Origin {
                     backup_id: marker.backup_id,
                     cut: marker.cut,
@@ -137,6 +145,7 @@ impl OwnedStore {
                 },
             }),
             continuity: Arc::new(Continuity::new(broker.directory, blank(marker, true))),
+            succession: Mutex::default(),
             peers: OnceLock::new(),
             started: OnceLock::new(),
             timeline: Arc::default(),
@@ -366,8 +375,7 @@ impl OwnedStore {
 
     /// The newest other timeline of a fork that no operator has decided.
     pub fn fork(&self) -> Option<u32> {
-        let fork = self.outcome().as_ref()?.fork;
-        fork.filter(|_| self.sessions.current().has(&self.sessions.own))
+        self.outcome().as_ref()?.fork
     }
 
     /// What the operator has to decide.
@@ -384,7 +392,7 @@ impl OwnedStore {
         }
         let other = self.fork()?;
         Some(format!(
-            "This cluster has continued from older data, or beside a copy, and has begun a new timeline. Timeline {other} may have work that it lacks, so a restore asks which one is meant. To compare them and keep this one, run 'skep backup choose' {ROUTE}; to return to the other, add --timeline={other}"
+            "This cluster has continued from older data, or beside a copy, and has begun a new timeline. Timeline {other} may have work that it lacks, so a restore asks which one is meant, and retention pauses. To compare them and keep this one, run 'skep backup choose' {ROUTE}; to return to the other, run 'skep restore cluster --timeline={other}'"
         ))
     }
 

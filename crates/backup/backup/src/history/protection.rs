@@ -54,6 +54,11 @@ impl Facts {
         let mut superfluous = rules(&own);
         let mut foreign = rules(&backups.iter().collect::<Vec<_>>());
         foreign.retain(|id| others.iter().any(|other| other.backup_id == *id));
+        // An open branch may need any of them, even one without work of its own.
+        if history.open_branches().next().is_some() {
+            foreign.append(&mut superfluous);
+            foreign.sort_unstable();
+        }
         if superfluous.is_empty() {
             return Ok(Expiry {
                 superfluous,
@@ -152,13 +157,15 @@ pub(crate) struct Span {
 }
 
 /// The parts of the archive that lead to the restore points since a time and to abandoned work,
-/// and the oldest base of the former. `None` if the current timeline has no base.
+/// and the oldest base of the former. `None` without a base, or while a fork is open.
 pub(crate) fn needed_archive(
     recorded: &Recorded,
     since_ms: u64,
 ) -> Option<(BTreeSet<Span>, &BaseBackup)> {
     let Recorded { history, bases, .. } = recorded;
-    let current = history.current()?;
+    let current = history
+        .current()
+        .filter(|_| history.open_branches().next().is_none())?;
     let lineage = bases.lineage(history, current);
     let is_enough =
         |base: &&&BaseBackup| !base.damaged && base.time_ms.max(base.begun_ms) <= since_ms;

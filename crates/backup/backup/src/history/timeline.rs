@@ -66,7 +66,7 @@ pub struct Timeline {
     /// The host and data directory of the broker that began it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub place: Option<String>,
-    /// Its part in a fork. Only that of a log's last timeline counts.
+    /// Its part in a fork.
     #[serde(default, skip_serializing_if = "is_default")]
     pub mark: Option<BranchMark>,
 }
@@ -81,6 +81,9 @@ pub struct Rollback {
     /// The approximate time of the copy, only for display; 0 if it is unknown.
     #[serde(default, skip_serializing_if = "is_default")]
     pub time_ms: u64,
+    /// Whether it had all that the store has of that log.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_all_work: bool,
 }
 
 /// A primary's attempt at a switchover. It is open until it is aborted or another timeline begins.
@@ -163,13 +166,36 @@ impl History {
         self.last_of(log)?.mark
     }
 
-    /// The last timelines of the logs that compete with the current one.
+    /// The timelines that compete with the current one.
     pub fn open_branches(&self) -> impl Iterator<Item = &Timeline> {
-        self.0.iter().filter(|it| {
-            it.mark == Some(BranchMark::Open)
-                && self.end_of(it).is_none()
-                && self.current() != Some(it)
-        })
+        self.0
+            .iter()
+            .filter(|it| it.mark == Some(BranchMark::Open) && self.current() != Some(it))
+    }
+
+    /// Replaces the mark of each timeline.
+    pub fn set_marks(&mut self, mark: impl Fn(&Timeline) -> Option<BranchMark>) {
+        for one in &mut self.0 {
+            one.mark = mark(one);
+        }
+    }
+
+    /// Ends the current timeline as an open branch, because a clone has continued its log since then.
+    pub fn split(&mut self, time_ms: u64, place: Option<String>) {
+        let Some(original) = self.0.last_mut() else {
+            return;
+        };
+        let clone = Timeline {
+            cause: Cause::TakeOver,
+            began_ms: time_ms,
+            resumed_ms: Some(time_ms),
+            origin: None,
+            rollback: None,
+            place,
+            ..original.clone()
+        };
+        original.mark = Some(BranchMark::Open);
+        self.push(clone);
     }
 
     /// The timeline that wrote the part of a log with this time.
@@ -292,6 +318,7 @@ mod tests {
             from: "a".to_owned(),
             ends: [(1, 9)].into(),
             time_ms: 0,
+            has_all_work: false,
         };
         history.push(Timeline {
             rollback: Some(rollback),

@@ -83,6 +83,7 @@ async fn a_rollback_without_a_backup_does_not_stand_for_the_abandoned_work() {
         from: "c2".to_owned(),
         ends: [(1, 3), (2, 3)].into(),
         time_ms: 30_000,
+        has_all_work: false,
     });
     begin(
         &store,

@@ -26,6 +26,7 @@ fn marker(backup: u64) -> RestoreMarker {
         key_ceiling: 0,
         next_timeline: 0,
         layout: None,
+        newest_ms: None,
     }
 }
 

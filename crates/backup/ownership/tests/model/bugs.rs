@@ -22,10 +22,12 @@ pub enum Bug {
     PromotionIgnored,
     FragmentFounds,
     RestoreWaits,
+    OldRestoreDecides,
 }
 
 /// With the number of incidents that each needs, and the invariant that finds it.
-pub const BUGS: [(Bug, u8, Violation); 14] = [
+pub const BUGS: [(Bug, u8, Violation); 15] = [
+    (Bug::OldRestoreDecides, 2, "no silent choice"),
     (Bug::NoSession, 1, "one owner"),
     (Bug::NoProbe, 1, "a running owner stays"),
     (Bug::CopyServes, 1, "served work is archived"),
@@ -82,6 +84,9 @@ pub fn decide(bug: Option<Bug>, facts: &mut Facts<u8>) -> Decision<u8> {
             .logs
             .iter_mut()
             .for_each(|it| it.is_superseded = false),
+        Some(Bug::OldRestoreDecides) => {
+            cluster.restore = cluster.restore.map(|_| skep_ownership::Restore::Informed)
+        }
         Some(Bug::FragmentFounds) => cluster.kinship = Kinship::Heir,
         Some(Bug::RestoreWaits) => cluster.kinship = Kinship::Fragment,
         _ => {}

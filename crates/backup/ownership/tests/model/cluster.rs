@@ -3,7 +3,7 @@
 use skep_explore::Violation;
 use skep_ownership::{
     Action, Admission, Beginning, BranchMark, Comparison, Decision, Facts, ForkChange, Kinship,
-    Liveness, Log, Membership, Permit, Presence, Request, State, Tenure, Verdict,
+    Liveness, Log, Membership, Permit, Presence, Request, Restore, State, Tenure, Verdict,
 };
 
 use crate::bugs::decide;
@@ -21,7 +21,8 @@ pub struct Volumes {
     pub begun: Option<u8>,
     pub verdict: Option<Verdict>,
     pub has_diverged: bool,
-    pub is_restored: bool,
+    /// For a restore, the work that the operator knew of.
+    pub restored: Option<u8>,
     pub is_fragment: bool,
     pub request: Option<Request>,
 }
@@ -49,6 +50,8 @@ pub struct Write {
     pub site: Option<usize>,
     log: Option<u8>,
     work: u8,
+    /// The work that an operator knowingly leaves behind with it.
+    pub forgoes: u8,
     beginning: Option<Beginning>,
     change: ForkChange,
 }
@@ -84,7 +87,12 @@ impl World {
                 } else {
                     Kinship::Heir
                 },
-                is_restored: own.is_restored,
+                restore: own.restored.map(|known| match self.owed & !known {
+                    0 => Restore::Informed,
+                    _ => Restore::Outdated,
+                }),
+                is_original: false,
+                has_unrecorded_twin: false,
                 defers: false,
                 is_in_owners_place: self.owners_site == at,
                 presence: Presence::Quorum,
@@ -119,6 +127,12 @@ impl World {
             site: Some(at),
             log,
             work: own.work,
+            forgoes: match (own.request, log) {
+                // After an empty start, a restore asks by a rule of its own.
+                (None, None) => own.restored.unwrap_or(u8::MAX),
+                (None, Some(_)) => 0,
+                (Some(_), _) => u8::MAX,
+            },
             beginning: None,
             change: ForkChange::Keep,
         };
@@ -126,10 +140,10 @@ impl World {
             None => {
                 cluster.liveness = Liveness::Unknown;
                 own.request
-                    .take_if(|it| *it != Request::Undo || decision.state == State::Owner);
+                    .take_if(|it| *it != Request::InPlace || decision.state == State::Owner);
                 return Ok(false);
             }
-            Some(Action::Pause | Action::Join) => return Ok(false),
+            Some(Action::Pause | Action::Join | Action::Split) => return Ok(false),
             Some(Action::Adopt(_)) if is_stale => own.stale_log = None,
             Some(Action::Adopt(new)) => {
                 (own.stale_log, own.log, own.begun) = (own.log, Some(new), None);
@@ -142,7 +156,7 @@ impl World {
             }
             Some(Action::Diverge) => own.has_diverged = true,
             Some(Action::Probe) => cluster.liveness = Liveness::Awaited,
-            Some(Action::Acquire) => self.acquire(at, log)?,
+            Some(Action::Acquire(log)) => self.acquire(at, log)?,
             Some(Action::Intend) => self.session.has_intent = true,
             Some(Action::Publish) => self.session.log = log,
             Some(Action::Contest) => {
@@ -277,12 +291,7 @@ impl World {
                 .into_iter()
                 .for_each(|it| self.clusters[it].volumes.begun = log);
         }
-        // An operator has restored or chosen. A restore asks after an empty start by a rule of its own.
-        if matches!(write.change, ForkChange::Close | ForkChange::Reject)
-            || write.beginning == Some(Beginning::First)
-        {
-            self.owed = 0;
-        }
+        self.owed &= !write.forgoes;
         self.next_revision();
         Ok(())
     }

@@ -139,7 +139,7 @@ impl World {
             has_served,
             ..
         } = self.clusters[at];
-        volumes.request.take_if(|it| *it != Request::Undo);
+        volumes.request.take_if(|it| *it != Request::InPlace);
         volumes.begun.take_if(|_| volumes.log.is_some());
         self.clusters[at] = Cluster {
             volumes,
@@ -176,13 +176,13 @@ impl World {
             Content::Snapshot => Volumes { log, ..empty },
             Content::Restore => Volumes {
                 work: self.current_work(),
-                is_restored: true,
+                restored: Some(self.owed),
                 ..empty
             },
             Content::Undo => Volumes {
                 log,
                 work: self.archives[0],
-                request: Some(Request::Undo),
+                request: Some(Request::InPlace),
                 ..empty
             },
             Content::Empty => empty,
@@ -244,6 +244,10 @@ impl World {
         (*archive, self.units) = (cluster.volumes.work, self.units + 1);
         if !log.is_superseded && log.mark != Some(BranchMark::Rejected) {
             self.owed |= unit;
+            // A restore that is being recorded cannot know of it. The branch is contested again.
+            for write in self.writes.iter_mut().filter(|_| log.mark.is_some()) {
+                write.forgoes |= unit;
+            }
         }
         Ok(())
     }
@@ -281,7 +285,10 @@ impl World {
                 permit.state == State::Owner || permit.commands == Admission::Refuse,
                 "served work is archived",
             )?;
-            if permit.state.needs_choice() {
+            // Beside its running cluster, a fragment is told to rejoin.
+            if permit.state.needs_choice()
+                && (permit.state != State::Incomplete || self.responder().is_none())
+            {
                 ensure(
                     self.is_used != [true, false, false]
                         || volumes.is_fragment
@@ -355,10 +362,7 @@ impl Model for World {
         }
         if has_incident {
             use Content::*;
-            let undo = self.clusters[PRODUCTION]
-                .volumes
-                .is_restored
-                .then_some(Undo);
+            let undo = self.clusters[PRODUCTION].volumes.restored.map(|_| Undo);
             events.extend(
                 [Snapshot, Restore, Empty]
                     .into_iter()

@@ -168,6 +168,7 @@ impl StandbyData {
             key_ceiling: 0,
             next_timeline: timeline.number,
             layout: None,
+            newest_ms: None,
         })
     }
 

@@ -63,8 +63,8 @@ pub(super) struct Shared {
     pub(super) recent: RecentSegments,
     pub(super) status: watch::Sender<Status>,
     pub(super) woken: Notify,
-/// See [`Follower::share_polls`].
-pub(super) pollers: OnceLock<(Arc<dyn crate::sites::Peers>, Vec<u32>)>,
+    /// See [`Follower::share_polls`].
+    pub(super) pollers: OnceLock<(Arc<dyn crate::sites::Peers>, Vec<u32>)>,
     /// Held while the state changes.
     pub(super) changing: tokio::sync::Mutex<()>,
     control: Mutex<Control>,
@@ -113,7 +113,8 @@ impl Follower {
             settings,
             recent: RecentSegments::default(),
             status: watch::Sender::default(),
-            woken: Notify::new(), pollers: OnceLock::new(),
+            woken: Notify::new(),
+            pollers: OnceLock::new(),
             changing: tokio::sync::Mutex::default(),
             control: Mutex::default(),
         }));

@@ -139,7 +139,7 @@ impl Poller<'_> {
         loop {
             let polled = Box::pin(self.poll()).await;
             let is_idle = matches!(polled, Ok(Polled::Idle));
-let is_unchanged = is_idle || matches!(polled, Ok(Polled::Unchanged));
+            let is_unchanged = is_idle || matches!(polled, Ok(Polled::Unchanged));
             let (problem, pause) = match polled {
                 Ok(Polled::Changed) => {
                     (self.changed_at, self.gap_since) = (Instant::now(), None);
@@ -156,12 +156,12 @@ let is_unchanged = is_idle || matches!(polled, Ok(Polled::Unchanged));
             if is_idle && Box::pin(self.pulse.await_news(follower)).await {
                 self.stall.0 = Instant::now();
             } else if is_unchanged {
-tokio::select! {
+                tokio::select! {
                     biased;
                     () = follower.0.woken.notified() => {}
                     () = follower.await_next_poll() => {}
                 }
-} else {
+            } else {
                 let _ = timeout(pause, follower.0.woken.notified()).await;
             }
         }

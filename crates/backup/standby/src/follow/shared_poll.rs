@@ -22,7 +22,9 @@ impl Follower {
     pub(super) async fn await_next_poll(&self) {
         sleep(POLL_INTERVAL).await;
         let relying = async {
-            while !self.is_held() && timeout(POLL_INTERVAL, self.is_level_with_poller()).await == Ok(Some(true)) {
+            while !self.is_held()
+                && timeout(POLL_INTERVAL, self.is_level_with_poller()).await == Ok(Some(true))
+            {
                 sleep(POLL_INTERVAL / 2).await;
             }
         };
@@ -34,7 +36,9 @@ impl Follower {
         for broker in pollers {
             if let Ok(report) = peers.step(*broker, Step::Report).await {
                 let theirs = report.point.filter(|_| report.problem.is_none())?;
-                return Some((theirs.log, theirs.cut, theirs.time_ms) == (own.log, own.cut, own.time_ms));
+                return Some(
+                    (theirs.log, theirs.cut, theirs.time_ms) == (own.log, own.cut, own.time_ms),
+                );
             }
         }
         None

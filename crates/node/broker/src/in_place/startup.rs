@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use skep_backup_service::store::StoreOfBroker;
 use skep_config::BrokerConfig;
-use skep_data_dir::{Hold, Stage, inspect_data_dir};
+use skep_data_dir::{Hold, RestoreMarker, Stage, inspect_data_dir};
 use skep_ownership::Request;
 use skep_recovery::in_place::{self, DataDirectory, places};
 use tracing::warn;
@@ -41,9 +41,19 @@ fn failed(error: impl std::fmt::Display) -> BrokerError {
     BrokerError::DataDirectory(format!("{error}. The next start continues the restore"))
 }
 
-/// After an undo, the backup store still belongs to the restore that was undone: takes it over.
-pub fn take_store_over(config: &BrokerConfig, store: Option<&StoreOfBroker>) {
+/// After an in-place restore or an undo, the backup store still belongs to the previous data.
+pub fn take_store_over(
+    config: &BrokerConfig,
+    store: Option<&StoreOfBroker>,
+    marker: Option<&RestoreMarker>,
+) {
     let places = places(config);
+    let is_in_place = |marker: &RestoreMarker| places.keeps(&marker.nonce);
+    if let Some(store) =
+        store.filter(|it| it.owned.key().is_none() && marker.is_some_and(is_in_place))
+    {
+        drop(store.owned.request(Request::InPlace));
+    }
     if !matches!(places.switch(), Ok(Some(switch)) if switch.stage == Stage::Placed) {
         return;
     }
@@ -56,7 +66,7 @@ pub fn take_store_over(config: &BrokerConfig, store: Option<&StoreOfBroker>) {
     let Some(store) = store.filter(|it| it.owned.key().is_some()) else {
         return forget();
     };
-    let recorded = store.owned.request(Request::Undo);
+    let recorded = store.owned.request(Request::InPlace);
     tokio::spawn(async move {
         recorded.await;
         forget();

@@ -85,6 +85,12 @@ pub async fn assess(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryS
             store.owned.require(Access::Write).await,
             store.owned.permit(),
         );
+        if permit.state.needs_choice() {
+            return RecoveryStatus {
+                problem: store.owned.problem(),
+                ..recoverability::unknown(&present, "")
+            };
+        }
         let read = match permit.commands {
             Admission::Refuse => written,
             _ => store.owned.require(Access::Read).await,

@@ -179,6 +179,12 @@ impl Service for AdminService {
             .node
             .membership
             .empty_start_problem()
+            .filter(|_| {
+                self.node
+                    .store
+                    .iter()
+                    .all(|it| !it.owned.permit().state.needs_choice())
+            })
             .into_iter()
             .chain(status.problem);
         status.problem = problems.reduce(|first, second| format!("{first}. {second}"));
@@ -204,13 +210,11 @@ impl Service for AdminService {
             .await
             .map_err(recovery::refused)?;
         let store = self.node.store.as_ref().map(|it| &it.owned);
-        // The timeline of a clone's log has the original's work.
-        let store = store.filter(|it| {
-            it.ownership()
-                .is_none_or(|it| it.verdict != admin::Verdict::Clone)
+        overview.own_timeline = store.and_then(|it| match it.ownership() {
+            // The last timeline of its log has the work of the other cluster.
+            Some(ownership) if ownership.verdict == admin::Verdict::Clone => it.fork(),
+            _ => Some(planner.recorded().history.last_of(&it.key()?)?.number),
         });
-        let own = store.and_then(|it| planner.recorded().history.last_of(&it.key()?));
-        overview.own_timeline = own.map(|it| it.number);
         Ok(overview)
     }
 
@@ -240,7 +244,11 @@ impl Service for AdminService {
     async fn take_store_over(&self, _: admin::TakeStoreOver) -> Reply<()> {
         self.node.site.check_unfenced()?;
         let store = self.node.store_of_broker()?;
-        let taken = store.owned.choose().await;
+        // A liveness probe may outlast the request.
+        let owned = Arc::clone(&store.owned);
+        let taken = tokio::spawn(async move { owned.choose().await })
+            .await
+            .map_err(failed)?;
         self.node.metrics.kept.note_store_change();
         taken.map_err(failed)?;
         self.node.membership.accept_empty_start(false).await;

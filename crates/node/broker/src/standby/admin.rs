@@ -99,6 +99,10 @@ impl Standby {
             )));
         }
         let goes_back = !keeps && (is_protected || matches!(request.to, Some(PromoteTo::At(_))));
+        let fork = self
+            .follower
+            .recorded()
+            .and_then(|it| skep_standby::follow::open_fork(&it.history));
         let mut report = self.site.promote(request).await?;
         let notes = [
             (keeps, KEPT),
@@ -108,6 +112,7 @@ impl Standby {
         let notes = notes.into_iter().filter(|(applies, _)| *applies);
         report.notes.extend(notes.map(|(_, note)| note.to_owned()));
         report.notes.extend(self.data.identity_problem());
+        report.notes.extend(fork);
         Ok(report)
     }
 

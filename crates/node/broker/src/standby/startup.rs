@@ -68,6 +68,8 @@ impl Standby {
             .allow_feature_level(config.cluster.max_feature_level, false);
         router.view.set_site(SiteRole::Standby);
         reads.publish(&router.view);
+        let pollers = options.layout.brokers.range(..config.node_id);
+        follower.share_polls(peers.clone(), pollers.copied().collect());
         let host = StandbyHost {
             data: data.clone(),
             follower: follower.clone(),

@@ -44,6 +44,10 @@ pub async fn run(
         };
         text += &format!("{side}: {}\n", line(&describe_branch(branch)));
     }
+    if history.own_timeline.is_none() {
+        text += "This cluster has no timeline of its own: it is a copy, or it is empty.\n";
+    }
+    text += "Work that has not reached the backup store is not counted, and exists only on a cluster's volumes.\n";
     let current = history.timelines.last().map(|it| it.timeline);
     if timeline.is_some() && timeline != history.own_timeline {
         if source.json {
@@ -121,6 +125,7 @@ fn branches(history: &Overview) -> Vec<Branch> {
                     .max()
                     .or(one.branch_ms.filter(|_| !one.rolled_back)),
                 records: None,
+                total_records: None,
             });
         }
     }

@@ -37,13 +37,26 @@ impl World {
             "idle sites are too expensive"
         );
 
-        for _ in 0..LIGHT_ORDERS { self.primary.order(&mut self.ledger)??; sleep(LIGHT_INTERVAL); }
-let months = (LIGHT_INTERVAL * LIGHT_ORDERS).div_duration_f64(MONTH);
-let dollars = Vec::from_iter(simulation.bucket.take_bills().into_iter().map(|bill| bill / months));
-println!("    the same with an instance every {LIGHT_INTERVAL:?}: {dollars:.2?}");
-ensure!(dollars.last() <= Some(&LIGHT_STANDBY_DOLLARS_MAX), "costs", "every broker of the standby polls");
+        for _ in 0..LIGHT_ORDERS {
+            self.primary.order(&mut self.ledger)??;
+            sleep(LIGHT_INTERVAL);
+        }
+        let months = (LIGHT_INTERVAL * LIGHT_ORDERS).div_duration_f64(MONTH);
+        let dollars = Vec::from_iter(
+            simulation
+                .bucket
+                .take_bills()
+                .into_iter()
+                .map(|bill| bill / months),
+        );
+        println!("    the same with an instance every {LIGHT_INTERVAL:?}: {dollars:.2?}");
+        ensure!(
+            dollars.last() <= Some(&LIGHT_STANDBY_DOLLARS_MAX),
+            "costs",
+            "every broker of the standby polls"
+        );
 
-simulation.bucket.set_latency(REMOTE_LATENCY);
+        simulation.bucket.set_latency(REMOTE_LATENCY);
         let (_request, start) = (request(new, RoleChange::Switchover), Instant::now());
         let mut acknowledged = start;
         while new.order(&mut self.ledger)?.is_err() {

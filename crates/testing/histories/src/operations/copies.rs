@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use serde_json::json;
 use skep_backup::RestoreError;
+use skep_backup::history::Planner;
 
 use super::standby::RoleChange;
 use super::volumes::copy;
-use crate::checks::restorer::{NEWEST, at, summary};
+use crate::checks::restorer::{NEWEST, at, search, summary};
 use crate::settings::Settings;
 use crate::site::Site;
 use crate::violation::{Check, ensure, eventually};
@@ -130,6 +131,8 @@ impl World {
         self.fill(&mut second, origin)?;
         second.start(second.brokers())?;
         let mut production = std::mem::replace(&mut self.primary, second);
+        self.promise_backups()?;
+        let earlier = self.promises.len();
         self.check_present()?;
         self.await_protection()?;
         self.check_store()?;
@@ -145,16 +148,26 @@ impl World {
             self.check_present()?;
             self.await_protection()?;
         }
-        // The original of a running clone has nothing that the clone lacks.
-        if !(keeps_running && origin == Origin::Clone) {
-            let attempt = self.try_restore(&self.store(), NEWEST)?;
-            ensure!(
-                matches!(attempt, Err(RestoreError::Ambiguous { .. })),
-                "fork",
-                "a restore gives {}",
-                summary(&attempt)
-            );
-        }
+
+        let attempt = self.try_restore(&self.store(), NEWEST)?;
+        ensure!(
+            matches!(attempt, Err(RestoreError::Ambiguous { .. })),
+            "fork",
+            "a restore gives {}",
+            summary(&attempt)
+        );
+        let store = self.store();
+        let expiry = self.runtime.block_on(async {
+            let mut planner = Planner::open(&*store, search()).await?;
+            planner
+                .expiry(&|all| all.iter().map(|it| it.backup_id).collect())
+                .await
+        })?;
+        ensure!(
+            expiry.superfluous.is_empty(),
+            "retention",
+            "at a fork: {expiry:?}"
+        );
         self.follow_all_advice()?;
         second.start(second.brokers())?;
         sleep(COEXISTENCE);
@@ -169,6 +182,20 @@ impl World {
             "after the choice, a restore gives {}",
             summary(&attempt)
         );
+        // A clone's work gets its own timeline only when the original returns.
+        for promise in self
+            .promises
+            .iter_mut()
+            .skip(earlier)
+            .filter(|_| origin == Origin::Clone)
+        {
+            promise.timeline += 1;
+            promise
+                .selection
+                .timeline
+                .iter_mut()
+                .for_each(|it| *it += 1);
+        }
         self.incident.timelines = None;
         self.check_promises()
     }

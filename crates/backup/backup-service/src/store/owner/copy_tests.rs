@@ -176,7 +176,8 @@ async fn clone_stays_isolated_until_its_take_over_branches() {
             (timelines(&store).await, clone.brokers[2].problem()),
             (2, None)
         );
-        assert!(owner.archive(&key).await.is_err());
+        // The clone has left that log, so the original saves its last work.
+        owner.archive(&key).await.unwrap();
         assert!(
             owner
                 .brokers

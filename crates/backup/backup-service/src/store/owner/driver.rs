@@ -9,7 +9,7 @@ use skep_admin::{Ownership, WriterStatus};
 use skep_backup::history::WriterSession;
 use skep_backup::{BackupError, StoreOwner};
 use skep_blob::BlobError;
-use skep_ownership::{Action, Admission, Comparison, Decision, Request, State, step};
+use skep_ownership::{Action, Admission, BranchMark, Comparison, Decision, Request, State, step};
 use skep_system::backoff::Backoff;
 use skep_system::clock::now_ms;
 use tokio::time::{Instant, sleep, timeout};
@@ -124,13 +124,19 @@ impl OwnedStore {
         self.sessions.withdraw_probe();
         match result {
             Ok((seen, state)) => {
+                // A mere copy has no branch in its original's fork.
+                let log = seen.facts.cluster.log.as_deref().unwrap_or_default();
+                let is_party = state == State::Owner
+                    || state == State::Isolated
+                        && (seen.twin.is_some()
+                            || seen.stored.head.history.mark_of(log) == Some(BranchMark::Open));
                 *self.outcome() = Some(Outcome {
                     at: Instant::now(),
                     comparison: seen.facts.cluster.comparison,
                     session: seen.session,
                     failure: None,
                     owner: seen.stored.owner.or(seen.stored.stranger),
-                    fork: seen.fork,
+                    fork: seen.fork.filter(|_| is_party),
                 });
                 self.permit
                     .send_modify(|it| *it = it.after(&seen.facts, state));
@@ -200,7 +206,10 @@ impl OwnedStore {
             self.permit
                 .send_modify(|it| *it = it.after(&seen.facts, decision.state));
             let action = turns.schedule(action, &seen, self.sessions.own.node);
-            let (is_pause, acquires) = (action == Action::Pause, action == Action::Acquire);
+            let (is_pause, acquires) = (
+                action == Action::Pause,
+                matches!(action, Action::Acquire(_)),
+            );
             let is_valid = self.patiently(self.execute(action, &seen)).await?;
             if acquires && is_valid {
                 request = request.map(Request::once_acquired);

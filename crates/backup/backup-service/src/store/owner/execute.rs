@@ -44,6 +44,7 @@ fn branch_point(own: &LogEvidence, peers: &[Option<WriterStatus>]) -> Rollback {
     }
     Rollback {
         from: own.log.clone(),
+        has_all_work: own.has_all_work,
         ends: ends
             .into_iter()
             .map(|(partition, (_, end))| (partition, end))
@@ -54,11 +55,15 @@ fn branch_point(own: &LogEvidence, peers: &[Option<WriterStatus>]) -> Rollback {
 
 fn mark(recorded: &mut Recorded, own: &str, change: ForkChange) {
     let before = recorded.history.clone();
-    for other in before.all().iter().filter(|it| it.log != own) {
-        if let Some(last) = recorded.history.last_of_mut(&other.log) {
-            last.mark = change.apply(last.mark, Some(other) == before.current());
+    recorded.history.set_marks(|one| {
+        match one.log != own && before.last_of(&one.log) == Some(one) {
+            true => change.apply(one.mark, Some(one) == before.current()),
+            // The part of a log before a clone's work is open until its original continues.
+            false => one
+                .mark
+                .filter(|_| change == ForkChange::Keep && before.last_of(own) != Some(one)),
         }
-    }
+    });
 }
 
 impl OwnedStore {
@@ -88,7 +93,7 @@ impl OwnedStore {
                 session = session.answered();
                 session.admit(&self.sessions.own);
             }
-            Action::Acquire => session = self.successor(log, seen),
+            Action::Acquire(log) => session = self.successor(log.unwrap_or_default(), seen),
             Action::Intend => session.intent = Some(seen.stored.head.revision),
             Action::Publish => match &seen.stored.owner {
                 // The broker that began the timeline was interrupted.
@@ -99,7 +104,7 @@ impl OwnedStore {
                 }
                 _ => (session.log, session.abandoned) = (log, seen.fork),
             },
-            Action::Contest | Action::Amend(_) | Action::Begin(..) => {
+            Action::Contest | Action::Split | Action::Amend(_) | Action::Begin(..) => {
                 let mut recorded = match &seen.stored.recorded {
                     Some(recorded) => recorded.clone(),
                     None => self.recorded().await?,
@@ -109,6 +114,14 @@ impl OwnedStore {
                     Action::Begin(beginning, change) => {
                         self.begin(recorded, beginning, change, seen).await?;
                         return Ok(false);
+                    }
+                    Action::Split => {
+                        if let Some(twin) = &seen.twin {
+                            recorded.history.split(
+                                twin.time_ms,
+                                twin.members.first().map(|it| it.place.clone()),
+                            );
+                        }
                     }
                     Action::Amend(change) => mark(&mut recorded, &log, change),
                     _ => {
@@ -245,10 +258,10 @@ impl OwnedStore {
         let is_first = history.all().iter().all(|one| one.log.is_empty());
         let cause = match beginning {
             _ if history.all().is_empty() => Cause::Start,
-            Beginning::First if cluster.is_restored => Cause::Restore,
+            Beginning::First if restored.is_some() => Cause::Restore,
             Beginning::First if activation.is_first_run || !is_first => Cause::EmptyStart,
             _ if is_first => Cause::Start,
-            _ if cluster.request == Some(Request::Undo) => Cause::Undo,
+            _ if cluster.request == Some(Request::InPlace) => Cause::Undo,
             _ => seen.stored.promotion.unwrap_or(Cause::TakeOver),
         };
         let members = match beginning {

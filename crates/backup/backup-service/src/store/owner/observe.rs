@@ -1,15 +1,21 @@
 //! Reads the facts that `skep_ownership` decides on.
 
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use futures::future::OptionFuture;
 use skep_admin::{Ownership, WriterStatus};
 use skep_backup::history::layouts::StoredLayout;
-use skep_backup::history::{Cause, Head, History, Recorded, WriterSession, other_part, read_owner};
+use skep_backup::history::{
+    Cause, Head, History, Planner, Recorded, Search, WriterSession, other_part, read_owner,
+};
 use skep_backup::testkit::Bug;
-use skep_backup::{BackupError, BackupState, ChunkHash, RetryPolicy, StoreOwner, read_backup};
+use skep_backup::{
+    BackupError, BackupState, ChunkHash, RestoreError, RetryPolicy, StoreOwner, read_backup,
+};
 use skep_ownership::{
-    BranchMark, Cluster, Facts, Kinship, Log, Membership, Presence, Request, Session, Verdict,
+    BranchMark, Cluster, Comparison, Facts, Kinship, Log, Membership, Presence, Request, Restore,
+    Session, Verdict,
 };
 use skep_protocol::quorum;
 use skep_system::clock::now_ms;
@@ -18,6 +24,7 @@ use tokio::time::Instant;
 use super::{OwnedStore, hexadecimal, is_pod, line};
 use crate::store::activation::timeline_name;
 use crate::store::peers::RESTORED;
+use crate::store::succession::{Succession, succession};
 
 /// How long a quorum without a log waits for the other brokers.
 const ALL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -37,6 +44,8 @@ pub(super) struct Stored {
     pub promotion: Option<Cause>,
     /// The number of the owner's brokers, if it matters and is known; otherwise 0.
     owners_size: u32,
+    /// Whether a restore that has no timeline yet has not considered the present history.
+    is_restore_outdated: bool,
 }
 
 /// The facts, with the details that actions need.
@@ -50,6 +59,8 @@ pub(super) struct Observation {
     pub ownership: Option<Ownership>,
     /// The newest open branch besides the current timeline.
     pub fork: Option<u32>,
+    /// The session of a clone that has continued the cluster's log.
+    pub twin: Option<Box<WriterSession>>,
 }
 
 /// The key of a log that branches from another during a session. All members derive the same one.
@@ -68,6 +79,22 @@ pub(super) fn logs_of(history: &History, names: &[String]) -> Vec<String> {
 }
 
 impl Stored {
+    fn restore(&self) -> Restore {
+        match self.is_restore_outdated {
+            true => Restore::Outdated,
+            false => Restore::Informed,
+        }
+    }
+
+    /// Whether the current timeline is still the one that a clone has continued.
+    fn lacks(&self, twin: &WriterSession) -> bool {
+        let is_theirs = |place| twin.members.iter().any(|it| Some(&it.place) == place);
+        self.head
+            .history
+            .current()
+            .is_some_and(|it| it.log == twin.log && !is_theirs(it.place.as_ref()))
+    }
+
     /// The search for a successor is slow in a long history, so only the `relevant` logs have one.
     fn summary(&self, relevant: [Option<&String>; 2]) -> skep_ownership::History<String> {
         let history = &self.head.history;
@@ -77,7 +104,10 @@ impl Stored {
             .filter(|it| history.first_of(&it.log) == Some(it));
         let logs = first.map(|it| Log {
             id: it.log.clone(),
-            mark: history.mark_of(&it.log),
+            mark: history
+                .open_branches()
+                .find(|open| open.log == it.log)
+                .map_or(history.mark_of(&it.log), |open| open.mark),
             is_superseded: relevant.contains(&Some(&it.log))
                 && history.successor_of(&it.log).is_some(),
         });
@@ -96,6 +126,7 @@ impl Stored {
             .and_then(|it| history.get(it))
             .filter(|it| {
                 history.mark_of(&it.log) != Some(BranchMark::Rejected)
+                    && it.log != session.log
                     && history
                         .current()
                         .is_some_and(|current| current.log == session.log)
@@ -128,6 +159,7 @@ impl OwnedStore {
             stranger: None,
             promotion: None,
             owners_size: 0,
+            is_restore_outdated: false,
         };
         let current = stored.head.history.current().map(|it| &it.log);
         if current.is_some() && stored.stated.as_ref() == current && key.as_ref() == current {
@@ -150,11 +182,58 @@ impl OwnedStore {
                 let layouts = StoredLayout::of_log(store, &owner.key, &retry).await?;
                 stored.owners_size = layouts.last().map_or(0, |it| it.layout.size());
             }
+            (Some(_), None) => {
+                stored.is_restore_outdated = self.is_restore_outdated(&recorded).await?
+            }
             (Some(_), _) => {}
             (None, _) => stored.stranger = self.stranger(&recorded).await?,
         }
         stored.recorded = Some(recorded);
         Ok(stored)
+    }
+
+    async fn is_restore_outdated(&self, recorded: &Recorded) -> Result<bool, BackupError> {
+        let Some(restored) = &self.restored else {
+            return Ok(false);
+        };
+        let search = Search::any(now_ms(), RetryPolicy::never());
+        let mut planner = Planner::new(&*self.store, recorded.clone(), search);
+        let timelines = recorded.history.all().len() as u32;
+        if (1..=timelines).contains(&restored.next_timeline)
+            || planner.precedes_fork(&restored.origin)
+        {
+            return Ok(true);
+        }
+        // An in-place restore announces that it leaves out the work during its preparation.
+        if *self.request.borrow() == Some(Request::InPlace) {
+            return Ok(false);
+        }
+        match planner.newest_ms().await {
+            Ok(newest_ms) => Ok(restored.newest_ms.is_some_and(|known| newest_ms > known)),
+            Err(RestoreError::Unreachable(error)) => {
+                Err(self.unavailable(&error.to_string()).into())
+            }
+            // Work that cannot be read is no branch to choose.
+            Err(_) => Ok(false),
+        }
+    }
+
+    /// Reads the succession once for each foreign session, and keeps it after that was replaced.
+    async fn succession(
+        &self,
+        session: &WriterSession,
+        written: Option<u64>,
+    ) -> Result<Succession, BackupError> {
+        let known = || {
+            self.succession
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+        };
+        if let Some(revision) = written.filter(|_| known().0 != session.id) {
+            let found = succession(&*self.store, &self.sessions.own, revision, session).await?;
+            *known() = (session.id.clone(), found);
+        }
+        Ok(known().1.clone())
     }
 
     /// Whether this cluster was promoted without the store, from a log of this store.
@@ -242,18 +321,10 @@ impl OwnedStore {
     ) -> Result<Observation, BackupError> {
         let (log, view) = (self.key(), self.view());
         let tokens = OptionFuture::from(log.is_none().then(|| self.tokens())).await;
-let tokens = tokens.unwrap_or_default();
+        let tokens = tokens.unwrap_or_default();
         let peers = self.hear_peers().await;
         let ownership = self.latest_ownership(&session, &peers);
-        let membership = match peers.iter().flatten().any(|it| session.has(&it.writer)) {
-            _ if session.has(&self.sessions.own) => Membership::Own,
-            true => Membership::Peer,
-            false => Membership::Outside,
-        };
-        let (fork, history) = (
-            stored.fork(&session),
-            stored.summary([log.as_ref(), Some(&session.log)]),
-        );
+        let history = stored.summary([log.as_ref(), Some(&session.log)]);
         let key_responses = log.as_ref().map_or(tokens.len(), |_| usize::MAX);
         let responses = key_responses.min(peers.len() + 1);
         let presence = match self.is_quorum(responses) {
@@ -262,28 +333,35 @@ let tokens = tokens.unwrap_or_default();
             _ => Presence::Minority,
         };
         let written = ownership
-            .as_ref()
-            .filter(|it| it.verdict == Verdict::Writer);
+            .iter()
+            .find(|it| it.verdict == Verdict::Writer)
+            .map(|it| it.revision);
+        let of_session = self
+            .session_facts(&session, &stored, &peers, read_at)
+            .await?;
+        let is_outside =
+            of_session.membership == Membership::Outside && presence == Presence::Quorum;
+        let succession = self
+            .succession(&session, written.filter(|_| is_outside))
+            .await?;
+        let is_original = matches!(succession, Succession::Nobody);
+        let comparison = self.continuity.comparison();
+        // A clone that has stopped without storing anything has left no branch.
+        let counts = is_outside && of_session.may_run || comparison == Comparison::Diverged;
+        let twin = succession
+            .twin()
+            .filter(|it| counts && Some(&it.log) == log.as_ref());
 
         let facts = Facts {
-            session: Session {
-                log: Some(session.log.clone()).filter(|it| !it.is_empty()),
-                membership,
-                may_run: self.sessions.may_run(&session),
-                liveness: self.sessions.liveness(&session, read_at).await?,
-                is_probed: session.asked_by.is_some(),
-                intent: session.intent,
-                former_intent: session.former_intent,
-                is_published: Some(&session.log) == log.as_ref()
-                    && stored.stated == log
-                    && session.abandoned == fork,
-            },
+            session: of_session,
             history,
             cluster: Cluster {
                 known_logs: self.known_logs(&stored.head.history, &session, &peers, &tokens),
                 verdict: ownership.as_ref().map(|it| it.verdict),
                 kinship: self.kinship(&stored, &session, &peers),
-                is_restored: self.restored.is_some(),
+                restore: self.restored.as_ref().map(|_| stored.restore()),
+                is_original,
+                has_unrecorded_twin: twin.iter().any(|it| stored.lacks(it)),
                 defers: log.is_none() && self.defers(&peers, &tokens),
                 is_in_owners_place: self.is_in_owners_place(&stored, &peers),
                 presence,
@@ -291,20 +369,48 @@ let tokens = tokens.unwrap_or_default();
                 awaits_brokers: responses < self.cluster_size() as usize
                     && self.awaits_brokers(&stored),
                 has_leaders: view.has_leaders,
-                comparison: self.continuity.comparison(),
-                tenure: self.sessions.tenure(written.map_or(0, |it| it.revision)),
+                comparison,
+                tenure: self.sessions.tenure(written.unwrap_or(0)),
                 request: stored.promotion.map(|_| Request::Promotion).or(request),
                 log,
             },
         };
         Ok(Observation {
             facts,
+            fork: stored.fork(&session),
             session,
             stored,
             peers,
             tokens,
             ownership,
-            fork,
+            twin,
+        })
+    }
+
+    async fn session_facts(
+        &self,
+        session: &WriterSession,
+        stored: &Stored,
+        peers: &[Option<WriterStatus>],
+        read_at: Instant,
+    ) -> Result<Session<String>, BackupError> {
+        let (log, fork) = (self.key(), stored.fork(session));
+        let membership = match peers.iter().flatten().any(|it| session.has(&it.writer)) {
+            _ if session.has(&self.sessions.own) => Membership::Own,
+            true => Membership::Peer,
+            false => Membership::Outside,
+        };
+        Ok(Session {
+            log: Some(session.log.clone()).filter(|it| !it.is_empty()),
+            membership,
+            may_run: self.sessions.may_run(session),
+            liveness: self.sessions.liveness(session, read_at).await?,
+            is_probed: session.asked_by.is_some(),
+            intent: session.intent,
+            former_intent: session.former_intent,
+            is_published: Some(&session.log) == log.as_ref()
+                && stored.stated == log
+                && session.abandoned == fork,
         })
     }
 

@@ -64,6 +64,7 @@ fn marker(cluster: &str) -> RestoreMarker {
         key_ceiling: 0,
         next_timeline: 0,
         layout: None,
+        newest_ms: None,
     }
 }
 
@@ -308,5 +309,32 @@ async fn superseded_cluster_may_only_complete_its_archive() {
             assert!(guarded.put(path, "other".into()).await.is_err(), "{path}");
         }
         assert!(guarded.delete(std::slice::from_ref(&own)).await.is_err());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restore_from_before_a_fork_does_not_decide_it() {
+    let (store, old, at) = owned().await;
+    owns(&*broker(&store, "orders", &at("test"), Some("orders")).await).await;
+    assert_eq!((owns(&old).await, old.fork()), (1, Some(2)));
+    for (next_timeline, fork) in [(2, Some(3)), (5, None)] {
+        let (data, marker) = (
+            at(&next_timeline.to_string()),
+            RestoreMarker {
+                next_timeline,
+                ..marker("orders")
+            },
+        );
+        let restored = connect(
+            &store,
+            Claimant {
+                marker: Some(&marker),
+                ..claimant("orders", &data)
+            },
+            &[],
+        )
+        .await;
+        owns(&restored).await;
+        assert_eq!(restored.fork(), fork);
     }
 }

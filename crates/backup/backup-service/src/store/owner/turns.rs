@@ -41,7 +41,7 @@ impl Turns {
             seen.session.intent == revision && self.intent != revision && !seen.peers.is_empty();
         let place = match action {
             Action::Begin(..) | Action::Amend(_) if is_others => rank + 1,
-            Action::Acquire | Action::Intend => rank,
+            Action::Acquire(_) | Action::Intend => rank,
             _ => 0,
         };
         if self.waited.0 != seen.session.revision {

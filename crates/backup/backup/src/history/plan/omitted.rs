@@ -132,7 +132,15 @@ impl Facts {
         let root = history.ancestry(timeline).last().unwrap_or(timeline);
         let is_before_root =
             |one: &Timeline| one.number < root.number && !bases.lineage(history, one).is_empty();
-        let counts = |one: &Timeline| one.number >= since || is_before_root(one);
+        let is_recovered = |one: &Timeline| {
+            history
+                .descent(timeline)
+                .filter_map(|it| it.rollback.as_ref())
+                .any(|it| it.has_all_work && it.from == one.log)
+                && one.number < timeline.number
+        };
+        let counts =
+            |one: &Timeline| (one.number >= since || is_before_root(one)) && !is_recovered(one);
         let others = self.alternatives(Some(&timeline.log), &counts)?;
         if others.len() == ALTERNATIVES_MAX {
             notes.push(Omission::Unexamined.note(format!(

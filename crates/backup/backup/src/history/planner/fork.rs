@@ -5,7 +5,8 @@ use skep_admin::Branch;
 use super::Planner;
 use crate::history::plan::Target;
 use crate::history::plan::goal::Goal;
-use crate::history::timeline::Timeline;
+use crate::history::record::Recorded;
+use crate::history::timeline::{Origin, Timeline};
 use crate::journal::RecentSegments;
 use crate::journal::moment::shown;
 use crate::restore_error::RestoreError;
@@ -19,12 +20,11 @@ pub fn describe_branch(branch: &Branch) -> String {
         Some(newest_ms) => text += &format!(", restorable until {}", shown(newest_ms)),
         None => text += ", without a restore point",
     }
-    text.extend(
-        branch
-            .records
-            .map(|it| format!(", with {it} records since the fork")),
-    );
-    text
+    match (branch.records, branch.total_records) {
+        (Some(count), _) => text + &format!(", with {count} stored records since the fork"),
+        (None, Some(count)) => text + &format!(", with {count} stored records in all"),
+        (None, None) => text,
+    }
 }
 
 impl Planner<'_> {
@@ -42,19 +42,53 @@ impl Planner<'_> {
         };
         let mut branches = Vec::new();
         for one in all {
-            let tip = self.solve(&|facts| facts.tip(&one.log)).await?;
-            let records = self.records_at(&Goal::Before(one.clone(), u64::MAX)).await;
+            let end = Goal::Before(one.clone(), history.end_of(one).unwrap_or(u64::MAX));
+            let tip = self.solve(&|facts| facts.route_to(&end)).await?;
+            let records = self.records_at(&end).await;
             branches.push(Branch {
                 timeline: one.number,
                 place: one.place.clone(),
                 began_ms: one.began_ms,
                 newest_ms: tip.map(|it| it.time_ms),
+                total_records: records,
                 records: records
                     .zip(common)
                     .map(|(all, common)| all.saturating_sub(common)),
             });
         }
         Ok(branches)
+    }
+
+    /// The newest restore point of the current timeline; 0 if it has none.
+    pub async fn newest_ms(&mut self) -> Result<u64, RestoreError> {
+        let log = self
+            .recorded()
+            .history
+            .current()
+            .map(|it| it.log.clone())
+            .unwrap_or_default();
+        Ok(self
+            .solve(&|facts| facts.tip(&log))
+            .await?
+            .map_or(0, |tip| tip.time_ms))
+    }
+
+    /// Whether a restore point is before an open fork, so that restoring it chooses no branch.
+    pub fn precedes_fork(&self, origin: &Origin) -> bool {
+        let Recorded { history, bases, .. } = self.recorded();
+        let all = Vec::from_iter(history.open_branches().chain(history.current()));
+        let Some(Goal::Before(common, fork_ms)) = self.fork_point(&all).filter(|_| all.len() > 1)
+        else {
+            return false;
+        };
+        let base_ms = bases.get(origin.backup_id).map_or(0, |it| it.time_ms);
+        // A split is dated after the last restore point of the original.
+        let is_split = all.iter().any(|it| history.end_of(it).is_some());
+        let is_common = origin
+            .from
+            .iter()
+            .all(|log| history.descent(&common).any(|it| it.log == *log));
+        is_common && !is_split && origin.cut.unsigned_abs().max(base_ms) < fork_ms
     }
 
     /// The last state that all these timelines descend from.
@@ -73,7 +107,13 @@ impl Planner<'_> {
                 .branch_ms(child)
                 .or(child.rollback.as_ref().map(|it| it.time_ms))
         });
-        Some(Goal::Before(common.clone(), departures.min().unwrap_or(0)))
+        Some(Goal::Before(
+            common.clone(),
+            departures
+                .chain(all.iter().filter_map(|it| history.end_of(it)))
+                .min()
+                .unwrap_or(0),
+        ))
     }
 
     /// The number of records in all partitions. It only informs, so a failure leaves it out.
@@ -97,10 +137,15 @@ impl Planner<'_> {
         }
         let mut branches = self.branches().await?;
         branches.retain(|branch| {
-            let first = history
-                .get(branch.timeline)
-                .and_then(|it| history.first_of(&it.log));
-            first.is_some_and(|it| it.began_ms <= time_ms)
+            let own = history.get(branch.timeline);
+            // The two parts of a split log compete only from the split on.
+            let is_split = history
+                .open_branches()
+                .any(|it| Some(&it.log) == own.map(|own| &own.log) && history.end_of(it).is_some());
+            let first = own
+                .and_then(|it| history.first_of(&it.log))
+                .filter(|_| !is_split);
+            first.or(own).is_some_and(|it| it.began_ms <= time_ms)
         });
         let candidates = Vec::from_iter(branches.iter().filter_map(|it| {
             let to = shown(it.newest_ms?.min(time_ms));

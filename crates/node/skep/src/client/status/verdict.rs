@@ -16,6 +16,8 @@ use crate::text::line;
 /// The conditions under which commands fail although every partition has a leader.
 const OUTAGES: [Kind; 3] = [Kind::Isolated, Kind::CommitsStalled, Kind::DiskFull];
 
+const CHOOSE: &str = "skep backup choose";
+
 /// The state of a cluster in brief.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -142,7 +144,15 @@ fn advice(conditions: &[Condition], details: &StatusDetails) -> Option<(String, 
     let stored = recovery.and_then(|it| it.problem.as_ref());
     let (cause, command) = match (membership, first) {
         (_, Some(first)) if is(Kind::Isolated) => {
-            (stored.unwrap_or(&first.cause).clone(), "skep backup choose")
+            let cause = stored.unwrap_or(&first.cause);
+            // Without a branch of its own, it is probably a copy, which must not replace production.
+            let command = match conditions.iter().any(|it| it.code == Kind::Fork.code()) {
+                true => CHOOSE,
+                false => quoted(cause)
+                    .filter(|it| *it != CHOOSE)
+                    .unwrap_or("skep backup choose --dry-run"),
+            };
+            (cause.clone(), command)
         }
         (Some(problem), _) => (problem.clone(), quoted(problem)?),
         (None, Some(first)) if !is(Kind::Backup) && !is(Kind::BackupsStopped) => {
@@ -158,6 +168,7 @@ fn advice(conditions: &[Condition], details: &StatusDetails) -> Option<(String, 
             let cause = cause.or(needs_backup.then_some("This timeline has no backup"))?;
             let command = match needs_backup {
                 true => "skep backup take --wait",
+                false if stored.is_none() && is(Kind::Backup) => "skep backup timeline",
                 false => quoted(cause).unwrap_or("skep backup check-store"),
             };
             (cause.to_owned(), command)
@@ -191,7 +202,7 @@ mod tests {
             (
                 &[Kind::BackupsStopped, Kind::Isolated],
                 None,
-                Some("skep backup choose"),
+                Some("skep backup choose --dry-run"),
             ),
             (
                 &[Kind::BackupsStopped, Kind::NoLeader],

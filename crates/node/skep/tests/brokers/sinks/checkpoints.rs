@@ -195,19 +195,16 @@ fn a_partition_that_a_restore_adds_again_has_no_past() {
 #[test]
 fn an_isolated_copy_posts_nothing() {
     let receiver = Receiver::start(ACCEPT, None);
-    let (mut original, mut copy) = (Place::new(1), Place::new(1));
+    let (original, mut copy) = (Place::new(1), Place::new(1));
     copy.set(STORE, original.variable(STORE));
-    for place in [&mut original, &mut copy] {
-        receiver.configure(place, "hook", &[]);
-    }
+    receiver.configure(&mut copy, "hook", &[]);
     let _original = original.start();
     deploy(&original);
     original.take_backup(1);
     copy.skep(&["restore", "--backupId=1"]);
     let _copy = copy.start();
-    let key = create(&copy, 1).keys[0];
-    await_error(&copy, "hook", &["is a copy of another cluster"]);
-    assert!(receiver.records().iter().all(|one| one["key"] != key));
+    await_error(&copy, "hook", &["is isolated"]);
+    assert!(receiver.records().is_empty());
 }
 
 #[test]

@@ -194,7 +194,7 @@ fn replay_does_not_read_the_archive_of_an_abandoned_history() {
     eventually(|| {
         assert_eq!(records_of(place, abandoned), before);
         let (_, listed) = place.get("/actuator/exporters");
-        listed.contains("takeOver").then_some(()).ok_or(listed)
+        listed.contains("COMPLETED").then_some(()).ok_or(listed)
     });
     assert!(place.ask("POST", "/actuator/backupStore/takeOver", "").0 < 300);
     place.insist(&["backup", "take", "--wait"]);

@@ -213,9 +213,10 @@ fn a_fork_is_reported_everywhere_until_one_command_decides_it() {
     let _brokers = (production.start(), start_standby(&c));
     create(production, 5);
     await_problem(&c.places[0], "has forked");
-    eventually(|| {
-        let status = production.skep(&["status"]);
-        status.ends_with("Run: skep backup choose\n").then_some(()).ok_or(status)
+    await_standby(production, |_| {
+        production
+            .skep(&["status"])
+            .ends_with("Run: skep backup choose\n")
     });
     let (_, refusal) = production.fails(&["restore", "cluster", "--dry-run"]);
     let preview = production.skep(&["backup", "choose", "--dry-run"]);
@@ -226,5 +227,7 @@ fn a_fork_is_reported_everywhere_until_one_command_decides_it() {
     production.skep(&["backup", "choose", "--timeline=2", "--yes"]);
     assert_eq!(each_once(&tested, production), 3);
     production.skep(&["restore", "cluster", "--dry-run"]);
-    await_standby(&c.places[0], |it| !it["problems"].to_string().contains("has forked"));
+    await_standby(&c.places[0], |it| {
+        !it["problems"].to_string().contains("has forked")
+    });
 }
