@@ -208,7 +208,9 @@ impl<L: Clone + PartialEq> Facts<L> {
                 (State::Waiting, None)
             }
             Some(BranchMark::Rejected) if !is_rollback => (State::Rejected, None),
-            None if !self.must_branch() && cluster.presence == Presence::Quorum => {
+            None if (cluster.is_original || !self.must_branch())
+                && cluster.presence == Presence::Quorum =>
+            {
                 (State::Waiting, Some(Action::Contest))
             }
             _ => return None,

@@ -106,7 +106,7 @@ pub struct Cluster<L> {
     pub kinship: Kinship,
     /// The restore that its data comes from.
     pub restore: Option<Restore>,
-    /// Whether the register shows it as the last writer of its log, in these very places.
+    /// Whether the register shows that no later run in its own places has had its log.
     pub is_original: bool,
     /// Whether a clone has continued its log elsewhere, which the history does not say yet.
     pub has_unrecorded_twin: bool,

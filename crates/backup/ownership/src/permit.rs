@@ -147,7 +147,9 @@ impl Permit {
             _ => {
                 state.needs_choice()
                     && (facts.cluster.tenure == Tenure::Exclusive
-                        || facts.cluster.is_original && facts.cluster.has_leaders)
+                        || facts.cluster.tenure == Tenure::Never
+                            && facts.cluster.is_original
+                            && facts.cluster.has_leaders)
                     && facts.is_displaced()
             }
         };

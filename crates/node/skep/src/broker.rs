@@ -26,6 +26,8 @@ use crate::{configuration, restore};
 pub struct First {
     /// What was chosen.
     pub choice: RestoreChoice,
+    /// Its timeline, unless the environment names that.
+    pub timeline: Option<u32>,
     /// Whether the broker just runs if its data directory has content.
     pub only_if_empty: bool,
 }
@@ -96,6 +98,7 @@ pub async fn run(BrokerArguments { drill, config }: BrokerArguments) -> Result<(
         Asked::RestoreIfEmpty if configuration.read.node_id > 0 => None,
         Asked::RestoreIfEmpty => Some(First {
             choice: RestoreChoice::chosen(None, None)?,
+            timeline: None,
             only_if_empty: true,
         }),
         _ => None,
@@ -215,10 +218,16 @@ async fn restore_first(
         let text = "zeebe.broker.standby.enabled contradicts a restore at the start, which would make this broker a primary. Remove one of them";
         return Err(Failure::new(Code::Usage, text));
     }
+    if first.timeline.is_some() && matches!(first.choice, RestoreChoice::Backup(_)) {
+        return Err(Failure::new(
+            Code::Usage,
+            "--timeline does not apply to a backup id. Give --restore a time, or now",
+        ));
+    }
     restore::restore_configured(
         config,
         first.choice,
-        timeline_of_environment()?,
+        first.timeline.or(timeline_of_environment()?),
         "",
         false,
         restore::layout_source(LayoutSource::SingleBroker)?,

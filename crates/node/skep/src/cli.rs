@@ -316,8 +316,11 @@ pub struct DevArguments {
     pub port: Option<u16>,
     /// Restore first: now for the newest state, a time as for restore --to, or a backup given by its
     /// id or latest; the data folder must be empty
-    #[arg(long, value_name = "ID|TIME", value_parser = restore_choice, allow_hyphen_values = true)]
+    #[arg(long, alias = "to", overrides_with = "restore", value_name = "ID|TIME", value_parser = restore_choice, allow_hyphen_values = true)]
     pub restore: Option<RestoreChoice>,
+    /// Restore from this timeline, if a restore asks for one
+    #[arg(long, value_name = "N", requires = "restore")]
+    pub timeline: Option<u32>,
     /// Test mode: a temporary folder, no backups, and tests may set the clock and purge all data
     #[arg(long, conflicts_with_all = ["directory", "restore"])]
     pub test: bool,

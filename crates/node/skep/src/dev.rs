@@ -103,6 +103,7 @@ None => configuration = preset,
     }
     let first = arguments.restore.map(|choice| First {
         choice,
+        timeline: arguments.timeline,
         only_if_empty: false,
     });
     let config = configuration.read.clone();

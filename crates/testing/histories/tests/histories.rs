@@ -108,6 +108,14 @@ fn new_voters_report_no_empty_start() {
     assert!(traces.any(|it| it.contains(r#"KillOne before {"operation":"PARTITION_JOIN""#)));
 }
 
+/// The only remaining broker restarts while a removed one still has the writer session.
+#[test]
+fn a_removed_broker_does_not_isolate_its_cluster() {
+    for seed in [1025, 2032] {
+        assert!(assert_passes(&format!("--seed={seed} --verbose")).contains("BROKER_REMOVE"));
+    }
+}
+
 #[test]
 fn a_change_waits_for_the_first_record() {
     assert_passes("--scenario=first-change --seed=0 --seeds=4");

@@ -89,6 +89,8 @@ pub struct OwnedStore {
     started: OnceLock<Instant>,
     timeline: Arc<Mutex<TimelineName>>,
     is_read_only: AtomicBool,
+    /// Whether another broker has asked for its status, as one does that has lost the session.
+    is_prompted: AtomicBool,
     /// Held while steps are taken.
     turn: tokio::sync::Mutex<()>,
     request: watch::Sender<Option<Request>>,
@@ -150,6 +152,7 @@ impl OwnedStore {
             started: OnceLock::new(),
             timeline: Arc::default(),
             is_read_only: AtomicBool::new(false),
+            is_prompted: AtomicBool::new(false),
             turn: tokio::sync::Mutex::default(),
             request: watch::Sender::default(),
             outcome: Mutex::default(),
@@ -320,7 +323,13 @@ impl OwnedStore {
             .unwrap_or_else(|| format!("{}{mark}", self.continuity.activation().token))
     }
 
-    /// What this broker answers to [`Peers::writers`].
+    /// What this broker answers to [`Peers::writers`]. It then polls the register soon.
+    pub fn answer_peer(&self) -> WriterStatus {
+        self.is_prompted.store(true, Ordering::Relaxed);
+        self.writer_status()
+    }
+
+    /// This broker's relation to the store.
     pub fn writer_status(&self) -> WriterStatus {
         let ownership = self.ownership();
         let awaits = self.check_started().is_ok()

@@ -41,6 +41,8 @@ const _: () = assert!(WRITE_WINDOW.as_millis() < ANSWER_WAIT.as_millis());
 struct Probe {
     revision: u64,
     deadline: Instant,
+    /// Whether a minority of the same cluster would answer it.
+    is_of_minority: bool,
     /// The log and the last activity of an owner that cannot answer.
     activity: Option<(String, u64)>,
 }
@@ -206,7 +208,8 @@ impl Sessions {
             if self.append(session).await? {
                 break;
             }
-            session = self.read(Duration::ZERO, || async { true }).await?;
+            // The probe may be that of its own cluster, which has removed it.
+            session = self.read(Duration::ZERO, || async { false }).await?;
         }
         Ok(())
     }
@@ -244,15 +247,17 @@ impl Sessions {
         })
     }
 
-    /// Asks the members whether they run. `quorum_log` is the cluster's log, if it has a quorum.
-    /// Returns false if another change came first.
+    /// Asks the members whether they run. Returns false if another change came first.
     pub async fn probe(
         &self,
         session: &WriterSession,
-        quorum_log: Option<String>,
+        log: Option<String>,
+        has_quorum: bool,
     ) -> Result<bool, BackupError> {
+        let quorum_log = log.filter(|_| has_quorum);
         let is_sent =
             session.asked_by.is_some() && (quorum_log.is_none() || quorum_log == session.asked_for);
+        let is_of_minority = !has_quorum;
         let question = WriterSession {
             asked_by: Some(self.own.place.clone()),
             asked_for: quorum_log,
@@ -266,6 +271,10 @@ impl Sessions {
                 false => ANSWER_WAIT,
             };
             self.await_owner(session, wait, None);
+            self.state()
+                .probe
+                .iter_mut()
+                .for_each(|it| it.is_of_minority = is_of_minority);
         }
         Ok(is_sent)
     }
@@ -292,8 +301,14 @@ impl Sessions {
         self.state().probe = Some(Probe {
             revision: session.revision,
             deadline: Instant::now() + wait,
+            is_of_minority: false,
             activity,
         });
+    }
+
+    /// Forgets a probe from before the broker had a quorum: its answer must not isolate the cluster.
+    pub fn note_quorum(&self) {
+        self.state().probe.take_if(|it| it.is_of_minority);
     }
 
     /// Forgets the probe. After an outage of the store, the owner has had no chance to answer.

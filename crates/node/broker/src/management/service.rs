@@ -238,7 +238,7 @@ impl Service for AdminService {
 
     async fn get_writer(&self, _: admin::GetWriter) -> Reply<Option<admin::WriterStatus>> {
         let store = self.node.store.as_ref();
-        Ok(store.map(|store| store.owned.writer_status()))
+        Ok(store.map(|store| store.owned.answer_peer()))
     }
 
     async fn take_store_over(&self, _: admin::TakeStoreOver) -> Reply<()> {

@@ -61,6 +61,7 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
         counted(topology.partitions_count, "partition"),
         topology.replication_factor,
     ))?;
+    output::print_line(format_args!("{}", verdict.lines().join("\n")))?;
     if role != "PRIMARY" {
         output::print_line(format_args!(
             "Role: {}. This site refuses commands; see 'skep standby status'",
@@ -86,7 +87,6 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
     for note in condition_lines(&metadata, &topology)
         .into_iter()
         .chain(details.notes)
-        .chain(verdict.lines())
     {
         output::print_line(format_args!("{note}"))?;
     }

@@ -4,8 +4,10 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use serde_json::json;
+use skep_admin::Selection;
 use skep_backup::RestoreError;
 use skep_backup::history::Planner;
+use skep_system::clock::now_ms;
 
 use super::standby::RoleChange;
 use super::volumes::copy;
@@ -136,6 +138,22 @@ impl World {
         self.check_present()?;
         self.await_protection()?;
         self.check_store()?;
+        // A clone's work gets its own timeline only when the original returns.
+        for promise in self
+            .promises
+            .iter_mut()
+            .skip(earlier)
+            .filter(|_| origin == Origin::Clone)
+        {
+            promise.timeline += 1;
+            promise
+                .selection
+                .timeline
+                .iter_mut()
+                .for_each(|it| *it += 1);
+        }
+
+        let (tested, during_ms) = (&self.primary.orders - &production.orders, now_ms());
         if !keeps_running {
             self.primary.kill(self.primary.brokers());
         }
@@ -149,6 +167,39 @@ impl World {
             self.await_protection()?;
         }
 
+        self.check_open_fork()?;
+        self.follow_all_advice()?;
+        second.start(second.brokers())?;
+        sleep(COEXISTENCE);
+        self.check_refusal(&mut second)?;
+        self.await_protection()?;
+        let attempt = self.try_restore(&self.store(), NEWEST)?;
+        ensure!(
+            attempt
+                .as_ref()
+                .is_ok_and(|it| it.orders == self.primary.orders),
+            "fork",
+            "after the choice, a restore gives {}",
+            summary(&attempt)
+        );
+        let past = self.try_restore(
+            &self.store(),
+            Selection {
+                timeline: None,
+                ..at(during_ms, 0)
+            },
+        )?;
+        ensure!(
+            self.faults.skew || past.iter().all(|it| it.orders.is_disjoint(&tested)),
+            "fork",
+            "a time during the test gives {}",
+            summary(&past)
+        );
+        self.incident.timelines = None;
+        self.check_promises()
+    }
+
+    fn check_open_fork(&self) -> Check {
         let attempt = self.try_restore(&self.store(), NEWEST)?;
         ensure!(
             matches!(attempt, Err(RestoreError::Ambiguous { .. })),
@@ -168,36 +219,7 @@ impl World {
             "retention",
             "at a fork: {expiry:?}"
         );
-        self.follow_all_advice()?;
-        second.start(second.brokers())?;
-        sleep(COEXISTENCE);
-        self.check_refusal(&mut second)?;
-        self.await_protection()?;
-        let attempt = self.try_restore(&self.store(), NEWEST)?;
-        ensure!(
-            attempt
-                .as_ref()
-                .is_ok_and(|it| it.orders == self.primary.orders),
-            "fork",
-            "after the choice, a restore gives {}",
-            summary(&attempt)
-        );
-        // A clone's work gets its own timeline only when the original returns.
-        for promise in self
-            .promises
-            .iter_mut()
-            .skip(earlier)
-            .filter(|_| origin == Origin::Clone)
-        {
-            promise.timeline += 1;
-            promise
-                .selection
-                .timeline
-                .iter_mut()
-                .for_each(|it| *it += 1);
-        }
-        self.incident.timelines = None;
-        self.check_promises()
+        Ok(())
     }
 
     /// A copy that has also kept the contact points of production never mixes with it.

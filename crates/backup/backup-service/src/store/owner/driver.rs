@@ -377,7 +377,8 @@ impl OwnedStore {
             let members = session.members.iter().map(|one| one.node);
             let before = members.filter(|id| *id < own.node && connected.contains(id));
             let interval = POLLS[before.count().min(POLLS.len() - 1)];
-            if session.has(own) && polled.elapsed() >= interval {
+            let is_prompted = self.is_prompted.swap(false, Ordering::Relaxed);
+            if session.has(own) && (is_prompted || polled.elapsed() >= interval) {
                 polled = Instant::now();
                 let polling = async {
                     if is_news || verified.elapsed() >= CHECK_INTERVAL {

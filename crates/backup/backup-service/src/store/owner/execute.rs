@@ -90,7 +90,9 @@ impl OwnedStore {
                 return Ok(self.probe(seen).await? && self.sessions.revision() == session.revision);
             }
             Action::Join => {
-                session = session.answered();
+                if session.asked_by.as_ref() == Some(&self.sessions.own.place) {
+                    session = session.answered();
+                }
                 session.admit(&self.sessions.own);
             }
             Action::Acquire(log) => session = self.successor(log.unwrap_or_default(), seen),
@@ -169,11 +171,11 @@ impl OwnedStore {
     async fn probe(&self, seen: &Observation) -> Result<bool, BackupError> {
         let (session, cluster) = (&seen.session, &seen.facts.cluster);
         if seen.facts.session.may_run {
-            let log = cluster
-                .log
-                .clone()
-                .filter(|_| cluster.presence == Presence::Quorum);
-            return self.sessions.probe(session, log).await;
+            let has_quorum = cluster.presence == Presence::Quorum;
+            return self
+                .sessions
+                .probe(session, cluster.log.clone(), has_quorum)
+                .await;
         }
         let is_own_cluster = cluster.tenure != Tenure::Never
             || cluster.is_in_owners_place && !is_pod()

@@ -290,6 +290,17 @@ impl OwnedStore {
         self.view().is_member && quorum::is_majority(brokers, self.cluster_size() as usize)
     }
 
+    fn presence(&self, responses: usize) -> Presence {
+        match self.is_quorum(responses) {
+            true => {
+                self.sessions.note_quorum();
+                Presence::Quorum
+            }
+            false if self.view().leads => Presence::Leading,
+            false => Presence::Minority,
+        }
+    }
+
     pub(super) async fn hear_peers(&self) -> Vec<Option<WriterStatus>> {
         let Some(peers) = self.peers.get() else {
             return Vec::new();
@@ -327,11 +338,7 @@ impl OwnedStore {
         let history = stored.summary([log.as_ref(), Some(&session.log)]);
         let key_responses = log.as_ref().map_or(tokens.len(), |_| usize::MAX);
         let responses = key_responses.min(peers.len() + 1);
-        let presence = match self.is_quorum(responses) {
-            true => Presence::Quorum,
-            _ if view.leads => Presence::Leading,
-            _ => Presence::Minority,
-        };
+        let presence = self.presence(responses);
         let written = ownership
             .iter()
             .find(|it| it.verdict == Verdict::Writer)
@@ -344,7 +351,7 @@ impl OwnedStore {
         let succession = self
             .succession(&session, written.filter(|_| is_outside))
             .await?;
-        let is_original = matches!(succession, Succession::Nobody);
+        let is_original = !matches!(succession, Succession::Unknown);
         let comparison = self.continuity.comparison();
         // A clone that has stopped without storing anything has left no branch.
         let counts = is_outside && of_session.may_run || comparison == Comparison::Diverged;

@@ -151,7 +151,8 @@ impl Planner<'_> {
             let to = shown(it.newest_ms?.min(time_ms));
             Some(format!("--timeline={} --to={to}", it.timeline))
         }));
-        if candidates.len() < 2 {
+        // A branch without a restore point may still be the right one, on its own volumes.
+        if branches.len() < 2 || candidates.is_empty() {
             return Ok(());
         }
         let all = Vec::from_iter(branches.iter().map(describe_branch)).join("; ");

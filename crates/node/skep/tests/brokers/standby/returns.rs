@@ -216,7 +216,7 @@ fn a_fork_is_reported_everywhere_until_one_command_decides_it() {
     await_standby(production, |_| {
         production
             .skep(&["status"])
-            .ends_with("Run: skep backup choose\n")
+            .contains("Run: skep backup choose\n")
     });
     let (_, refusal) = production.fails(&["restore", "cluster", "--dry-run"]);
     let preview = production.skep(&["backup", "choose", "--dry-run"]);
