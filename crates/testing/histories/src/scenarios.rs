@@ -31,6 +31,8 @@ pub enum Scenario {
     DelayedStandby,
     StandbyAfterLoss,
     TwoPromotions,
+    /// The first broker of a grown cluster loses its volume, and starts before the others
+    LatePeers,
     /// From one broker to three, with more partitions, and back; consecutive seeds disturb it differently
     Scaling,
     /// New brokers replace the only one; consecutive seeds disturb it differently, and odd ones have no archive
@@ -160,9 +162,11 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::StandbyAfterLoss => vec![Backup, standby, back, Replace([Volume::Empty; 3])],
         Scenario::TwoPromotions => vec![standby, ChangeRoles(RoleChange::PromoteBoth)],
         Scenario::Costs => vec![standby],
-        Scenario::Scaling | Scenario::Replacement | Scenario::SpareStandbys | Scenario::Repair => {
-            changes(scenario, standby, seed)
-        }
+        Scenario::Scaling
+        | Scenario::Replacement
+        | Scenario::SpareStandbys
+        | Scenario::LatePeers
+        | Scenario::Repair => changes(scenario, standby, seed),
         Scenario::FirstChange | Scenario::Progress | Scenario::Size => Vec::new(),
         Scenario::Regression => return crate::regressions::steps(seed),
         Scenario::ReplicatedSwitchover => return sweep(RoleChange::Switchover, Requests::All),
@@ -200,6 +204,10 @@ fn changes(scenario: Scenario, standby: Operation, seed: u64) -> Vec<Operation> 
                 },
                 Disturbance::KillFirst,
             ),
+        ],
+        Scenario::LatePeers => vec![
+            resize(3, 1),
+            Replace([Volume::Empty, Volume::Late, Volume::Late]),
         ],
         Scenario::Replacement => vec![Backup, scale(Change::Excursion)],
         _ => vec![

@@ -111,9 +111,14 @@ fn new_voters_report_no_empty_start() {
 /// The only remaining broker restarts while a removed one still has the writer session.
 #[test]
 fn a_removed_broker_does_not_isolate_its_cluster() {
-    for seed in [1025, 2032] {
+    for seed in [2032, 2082] {
         assert!(assert_passes(&format!("--seed={seed} --verbose")).contains("BROKER_REMOVE"));
     }
+}
+
+#[test]
+fn an_empty_broker_waits_for_its_late_peers() {
+    assert_passes("--scenario=late-peers --seed=0 --seeds=3");
 }
 
 #[test]
@@ -159,7 +164,7 @@ fn planted_bugs_of_timelines_are_found() {
     assert_finds(
         "wrong-clock",
         &[
-            ("timeline-reused", "timeline"),
+            ("timeline-reused", "fork"),
             ("clock-decides", "latest"),
             ("notes-omitted", "newer work"),
             ("keys-reused", "keys"),

@@ -16,6 +16,7 @@ use crate::format::document::{self, Format};
 use crate::format::manifest::PartitionManifest;
 use crate::format::store_owner::StoreOwner;
 use crate::history::bases::Bases;
+use crate::history::layouts::StoredLayout;
 use crate::history::legacy::{self, Traces};
 use crate::history::timeline::{Cause, History, Timeline};
 use crate::ids::{BackupId, PartitionId};
@@ -321,6 +322,15 @@ impl Recorded {
             revision,
             ..self.clone()
         }))
+    }
+
+    /// The number of brokers in the owner's last stored layout; 0 if it has none.
+    pub async fn owners_size(&self, store: &dyn BlobStore) -> Result<u32, BackupError> {
+        let Some(owner) = &self.owner else {
+            return Ok(0);
+        };
+        let layouts = StoredLayout::of_log(store, &owner.key, &RetryPolicy::never()).await?;
+        Ok(layouts.last().map_or(0, |it| it.layout.size()))
     }
 
     /// The history and its revision.

@@ -30,7 +30,8 @@ pub(super) enum Finding {
     #[default]
     Pending,
     Unreadable(String),
-    Backups,
+    /// With the number of the owner's brokers; 0 if it is unknown.
+    Backups(u32),
     Nothing,
 }
 
@@ -46,7 +47,7 @@ async fn inspect(owned: &OwnedStore) -> Result<Finding, BackupError> {
         .any(|one| one.state == BackupState::Completed);
     Ok(
         match has_backups && !is_own || hidden_backups(&*store).await?.is_some() {
-            true => Finding::Backups,
+            true => Finding::Backups(recorded.owners_size(&*store).await?),
             false => Finding::Nothing,
         },
     )
@@ -88,7 +89,7 @@ impl Membership {
         let own = match self.state().finding {
             Finding::Nothing => EmptyStart::No,
             // A replaced disk has found backups too, but its peers have answered the question.
-            Finding::Backups if has_begun && before == EmptyStart::Unchecked => {
+            Finding::Backups(_) if has_begun && before == EmptyStart::Unchecked => {
                 EmptyStart::Reported
             }
             _ => EmptyStart::Unchecked,
@@ -107,13 +108,20 @@ impl Membership {
 
     /// Whether the broker starts no partition until an operator decides.
     pub fn awaits_decision(&self) -> bool {
-        self.config.backup.on_empty_start == OnEmptyStart::Wait
+        (self.config.backup.on_empty_start == OnEmptyStart::Wait || self.lacks_brokers())
             && self.host.store().is_some()
             && self
                 .router
                 .nodes
                 .ownership()
                 .is_some_and(|it| it.empty_start() == EmptyStart::Unchecked && it.led().is_empty())
+    }
+
+    /// Whether the contact points may lead to a cluster that has grown beyond this broker's layout.
+    fn lacks_brokers(&self) -> bool {
+        let cluster = &self.config.cluster;
+        cluster.internal.iter().any(|it| !it.contacts.is_empty())
+            && matches!(self.state().finding, Finding::Backups(size) if size > cluster.size())
     }
 
     /// The report of an empty start that is not accepted.
@@ -123,9 +131,14 @@ impl Membership {
                 "This cluster has started empty, although its backup store has the data of an earlier one. {CHOICE}"
             ));
         }
+        if self.lacks_brokers() && self.awaits_decision() {
+            return Some(format!(
+                "This broker has no data, and waits for the other brokers that its backup store names. Start them, unless they are lost. {CHOICE}"
+            ));
+        }
         self.awaits_decision().then(|| {
             let store = match &self.state().finding {
-                Finding::Backups => "has the data of an earlier one".to_owned(),
+                Finding::Backups(_) => "has the data of an earlier one".to_owned(),
                 Finding::Unreadable(error) => format!("cannot be read ({error})"),
                 Finding::Pending | Finding::Nothing => "has not answered yet".to_owned(),
             };

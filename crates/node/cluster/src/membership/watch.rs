@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use skep_backup::RestoreError;
 use skep_data_dir::ownership::Ownership;
-use skep_data_dir::{Census, Reset, RestoreMarker, Switch, record_fingerprint};
+use skep_data_dir::{Census, EmptyStart, Reset, RestoreMarker, Switch, record_fingerprint};
 use skep_recovery::in_place::{ALL_TIMEOUT, places};
 use skep_recovery::standby::{Adoption, adopt};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, warn};
 
+use super::empty_start::Finding;
 use super::quorum::groups;
 use super::rejoin::Situation;
 use super::report::{Content, Report, Reports};
@@ -135,7 +136,14 @@ impl Membership {
             self.marker.is_none() && nodes.ownership().is_some_and(|it| it.led().is_empty());
         // However slow they are, they may have its data.
         let would_found = is_empty && layout.size() == 1;
-        let may_be_dialled = would_found && self.started.elapsed() < DIAL_TIMEOUT;
+        let is_unchecked = self.empty_start() == EmptyStart::Unchecked
+            && matches!(self.state().finding, Finding::Pending);
+        let patience = if is_unchecked {
+            LAYOUT_TIMEOUT
+        } else {
+            DIAL_TIMEOUT
+        };
+        let may_be_dialled = would_found && self.started.elapsed() < patience;
         !(has_peers && is_sole_voter)
             || self.started.elapsed() >= LAYOUT_TIMEOUT && !would_found
             || !may_be_dialled && nodes.has_tried_contacts() && nodes.layouts.is_current(&layout)

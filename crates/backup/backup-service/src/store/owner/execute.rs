@@ -73,7 +73,6 @@ impl OwnedStore {
         action: Action<String>,
         seen: &Observation,
     ) -> Result<bool, BackupError> {
-        let (store, retry) = (&*self.store, RetryPolicy::never());
         let log = seen.facts.cluster.log.clone().unwrap_or_default();
         let mut session = seen.session.clone();
         match action {
@@ -101,41 +100,13 @@ impl OwnedStore {
                 // The broker that began the timeline was interrupted.
                 Some(owner) if seen.stored.stated.as_ref() != Some(&owner.key) => {
                     self.complete_origin(seen).await?;
-                    store.put(StoreOwner::PATH, owner.encode()).await?;
+                    self.store.put(StoreOwner::PATH, owner.encode()).await?;
                     return Ok(false);
                 }
                 _ => (session.log, session.abandoned) = (log, seen.fork),
             },
             Action::Contest | Action::Split | Action::Amend(_) | Action::Begin(..) => {
-                let mut recorded = match &seen.stored.recorded {
-                    Some(recorded) => recorded.clone(),
-                    None => self.recorded().await?,
-                };
-                match action {
-                    _ if recorded.head().revision != seen.stored.head.revision => return Ok(false),
-                    Action::Begin(beginning, change) => {
-                        self.begin(recorded, beginning, change, seen).await?;
-                        return Ok(false);
-                    }
-                    Action::Split => {
-                        if let Some(twin) = &seen.twin {
-                            recorded.history.split(
-                                twin.time_ms,
-                                twin.members.first().map(|it| it.place.clone()),
-                            );
-                        }
-                    }
-                    Action::Amend(change) => mark(&mut recorded, &log, change),
-                    _ => {
-                        warn!(
-                            "another cluster has taken this cluster's place in the backup store; recording the fork"
-                        );
-                        if let Some(own) = recorded.history.last_of_mut(&log) {
-                            own.mark = Some(BranchMark::Open);
-                        }
-                    }
-                }
-                recorded.amend(store, &retry).await?;
+                self.change_history(action, &log, seen).await?;
                 return Ok(false);
             }
         }
@@ -144,6 +115,44 @@ impl OwnedStore {
             false => Ok(self.sessions.append(session).await?
                 && self.sessions.revision() == seen.session.revision + 1),
         }
+    }
+
+    async fn change_history(
+        &self,
+        action: Action<String>,
+        log: &str,
+        seen: &Observation,
+    ) -> Result<(), BackupError> {
+        let mut recorded = match &seen.stored.recorded {
+            Some(recorded) => recorded.clone(),
+            None => self.recorded().await?,
+        };
+        match action {
+            _ if recorded.head().revision != seen.stored.head.revision => return Ok(()),
+            Action::Begin(beginning, change) => {
+                self.begin(recorded, beginning, change, seen).await?;
+                return Ok(());
+            }
+            Action::Split => {
+                if let Some(twin) = &seen.twin {
+                    recorded.history.split(
+                        twin.time_ms,
+                        twin.members.first().map(|it| it.place.clone()),
+                    );
+                }
+            }
+            Action::Amend(change) => mark(&mut recorded, log, change),
+            _ => {
+                warn!(
+                    "another cluster has taken this cluster's place in the backup store; recording the fork"
+                );
+                if let Some(own) = recorded.history.last_of_mut(log) {
+                    own.mark = Some(BranchMark::Open);
+                }
+            }
+        }
+        recorded.amend(&*self.store, &RetryPolicy::never()).await?;
+        Ok(())
     }
 
     /// A session of all connected brokers, so that every later quorum knows one of its members.

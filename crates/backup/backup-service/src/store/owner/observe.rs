@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use futures::future::OptionFuture;
 use skep_admin::{Ownership, WriterStatus};
-use skep_backup::history::layouts::StoredLayout;
 use skep_backup::history::{
     Cause, Head, History, Planner, Recorded, Search, WriterSession, other_part, read_owner,
 };
@@ -178,9 +177,8 @@ impl OwnedStore {
             (Some(owner), Some(log)) if other_part::replaces(store, &owner.key, log).await? => {
                 stored.promotion = Some(Cause::TakeOver);
             }
-            (Some(owner), None) if self.restored.is_none() => {
-                let layouts = StoredLayout::of_log(store, &owner.key, &retry).await?;
-                stored.owners_size = layouts.last().map_or(0, |it| it.layout.size());
+            (Some(_), None) if self.restored.is_none() => {
+                stored.owners_size = recorded.owners_size(store).await?
             }
             (Some(_), None) => {
                 stored.is_restore_outdated = self.is_restore_outdated(&recorded).await?
