@@ -9,9 +9,9 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use skep_admin::{LogEvidence, LogMark, Ownership, Verdict};
+use skep_admin::{LogEvidence, LogMark, Ownership};
 use skep_backup::history::{KEY_COUNTER_STEP, Tips, next_key_counter, next_key_floor};
 use skep_backup::testkit::Bug;
 use skep_data_dir::Activation;
@@ -32,6 +32,8 @@ pub struct Continuity {
     /// The highest counter with which a leader has begun.
     key_counter: AtomicU64,
     state: Mutex<State>,
+    /// Held during a write. The value is the version of the activation on the disk.
+    saved: Mutex<u64>,
     /// Signals that there is new evidence.
     pub(super) changed: Notify,
 }
@@ -39,6 +41,8 @@ pub struct Continuity {
 #[derive(Debug)]
 struct State {
     activation: Activation,
+    /// Counts the changes of the activation.
+    version: u64,
     evidence: LogEvidence,
     /// The broker's partitions, each with the end of its log at the start.
     partitions: Vec<(u32, u64)>,
@@ -57,6 +61,13 @@ struct State {
 }
 
 impl State {
+    fn keep_open_evidence(&mut self) {
+        let is_open = self.evidence.has_diverged
+            || self.has_run_with_store && self.tips.is_none()
+            || self.activation.isolated_from.is_some();
+        self.activation.evidence = is_open.then(|| self.evidence.clone());
+    }
+
     /// Notes a divergence, and returns whether there was one before.
     fn diverge(&mut self, has_all_work: bool) -> bool {
         let evidence = &mut self.evidence;
@@ -90,8 +101,10 @@ impl Continuity {
             key_floor: AtomicU64::new(activation.key_floor),
             key_counter: AtomicU64::new(0),
             changed: Notify::new(),
+            saved: Mutex::default(),
             state: Mutex::new(State {
                 activation,
+                version: 0,
                 evidence: LogEvidence::default(),
                 partitions: Vec::new(),
                 tips: None,
@@ -119,14 +132,20 @@ impl Continuity {
         if state.evidence.has_diverged && !had_diverged {
             self.jump(&mut state);
         }
-        let is_open = state.evidence.has_diverged
-            || state.has_run_with_store && state.tips.is_none()
-            || state.activation.isolated_from.is_some();
-        state.activation.evidence = is_open.then(|| state.evidence.clone());
+        state.keep_open_evidence();
         if state.activation != before {
-            save(&state.activation, &self.directory);
+            state.version += 1;
+            self.save(&state.activation, state.version);
         }
         result
+    }
+
+    fn save(&self, activation: &Activation, version: u64) {
+        let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
+        if *saved < version {
+            save(activation, &self.directory);
+            *saved = version;
+        }
     }
 
     fn jump(&self, state: &mut State) {
@@ -247,6 +266,14 @@ impl Continuity {
             log,
             ..earlier.unwrap_or_default()
         };
+        // Release 0.2.0 could isolate a cluster wrongly, and let it serve. It probes again, but may
+        // have other work than its archive.
+        if activation.isolated_from.is_some()
+            && activation.ownership.is_none()
+            && state.has_run_with_store
+        {
+            state.diverge(false);
+        }
         self.key_floor
             .store(activation.key_floor, Ordering::Release);
         state.activation = activation;
@@ -318,26 +345,32 @@ impl Continuity {
     }
 
     /// Caches the ownership state. An isolated copy must not assign the keys of its original.
-    pub(super) fn set_ownership(&self, ownership: Ownership) {
-        self.change(|state| {
+    ///
+    /// It changes whenever a broker joins, so a stalled disk must block neither the runtime nor the
+    /// readers of the state.
+    pub(super) async fn set_ownership(self: &Arc<Self>, ownership: Ownership) {
+        let (activation, version) = {
+            let mut state = self.state();
+            if state.activation.ownership.as_ref() == Some(&ownership) {
+                return;
+            }
             let is_isolated = ownership.verdict.is_isolated();
             if is_isolated && !state.has_jumped {
-                self.jump(state);
+                self.jump(&mut state);
             }
             state.activation.isolated_from = is_isolated.then(|| ownership.store.clone());
             state.activation.ownership = Some(ownership);
-        });
+            state.keep_open_evidence();
+            state.version += 1;
+            (state.activation.clone(), state.version)
+        };
+        let this = Arc::clone(self);
+        // It fails only if the broker stops.
+        let _ = tokio::task::spawn_blocking(move || this.save(&activation, version)).await;
     }
 
-    /// Release 0.2.0 recorded only an isolation.
     pub(super) fn ownership(&self) -> Option<Ownership> {
-        let activation = &self.state().activation;
-        let earlier = activation.isolated_from.clone().map(|store| Ownership {
-            store,
-            revision: 0,
-            verdict: Verdict::Clone,
-        });
-        activation.ownership.clone().or(earlier)
+        self.state().activation.ownership.clone()
     }
 
     /// The keys that the log had earlier in this run.

@@ -196,7 +196,7 @@ impl OwnedStore {
                 .await?;
             let decision = step(&seen.facts);
             debug!(state = ?decision.state, action = ?decision.action, "store ownership");
-            self.remember(&decision, &seen);
+            self.remember(&decision, &seen).await;
             let Some(action) = decision.action else {
                 if decision.state == State::Owner {
                     self.patiently(self.publish_floor()).await?;
@@ -228,7 +228,7 @@ impl OwnedStore {
     }
 
     /// Caches the cluster's latest verdict, which the leader of partition 1 then records.
-    fn remember(&self, decision: &Decision<String>, seen: &Observation) {
+    async fn remember(&self, decision: &Decision<String>, seen: &Observation) {
         let latest = seen.ownership.as_ref().map(|it| (it.verdict, it.revision));
         let decided = decision.verdict.map(|it| (it, seen.session.revision));
         // Each change is a sync, so the steps between two lasting states share one.
@@ -240,11 +240,13 @@ impl OwnedStore {
             .filter(|it| is_due(it.0))
         {
             let store = self.store.location();
-            self.continuity.set_ownership(Ownership {
-                store,
-                revision,
-                verdict,
-            });
+            self.continuity
+                .set_ownership(Ownership {
+                    store,
+                    revision,
+                    verdict,
+                })
+                .await;
         }
     }
 

@@ -338,3 +338,13 @@ async fn a_restore_from_before_a_fork_does_not_decide_it() {
         assert_eq!(restored.fork(), fork);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_cluster_that_the_previous_release_has_isolated_serves_if_no_owner_runs() {
+    let (store, old, at) = owned().await;
+    let mut activation = old.continuity.activation();
+    (activation.ownership, activation.isolated_from) = (None, Some(store.location()));
+    activation.write(&at("old")).unwrap();
+    let upgraded = broker(&store, "orders", &at("old"), None).await;
+    assert_eq!((owns(&upgraded).await, upgraded.fork()), (2, Some(1)));
+}
