@@ -178,7 +178,11 @@ fn standby_with_wrong_settings_ends_and_changes_nothing() {
     assert!(code == 32 && text.contains("encrypted"), "{code} {text}");
 
     let mut place = standby("ZEEBE_BROKER_STANDBY_ENABLED", "false");
+    // With the primary's store, it would succeed the stopped primary as an empty start.
+    let elsewhere = tempfile::tempdir().unwrap();
+    place.set(STORE, elsewhere.path().to_str().unwrap());
     place.start().stop();
+    place.set(STORE, old.places[0].variable(STORE));
     place.set("ZEEBE_BROKER_STANDBY_ENABLED", "true");
     let (code, text) = place.fails(&["broker"]);
     assert!(code == 3 && text.contains("data of a primary"), "{text}");
