@@ -5,7 +5,7 @@
 //!
 //! **Invariants**
 //! - A cluster that reaches its store accepts commands only while it has the writer session.
-//! - Two clusters never continue one log archive.
+//! - Two clusters never append to one log archive at once, unless both have restarted superseded.
 //! - A log with work that the current one lacks is an open branch, unless an operator has left it.
 //!
 //! **Absent on purpose**: requests, locks and clocks.
