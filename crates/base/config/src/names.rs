@@ -6,6 +6,9 @@
 //!
 //! Newer versions of Zeebe call some of these keys differently. Such a name is read as well.
 
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
 use crate::properties::{PROPERTIES, Property};
 
 /// The relaxed name, used for comparisons: lower case, without dashes and underscores.
@@ -251,10 +254,16 @@ pub(crate) fn variables_of(property: &Property) -> impl Iterator<Item = String> 
 
 /// The property with this relaxed name.
 pub(crate) fn known(relaxed_key: &str) -> Option<&'static Property> {
-    let is_newer = |key: &str| newer_names(key).any(|name| relaxed(&name) == relaxed_key);
-    PROPERTIES
-        .iter()
-        .find(|property| relaxed(property.key) == relaxed_key || is_newer(property.key))
+    static BY_NAME: LazyLock<BTreeMap<String, &Property>> = LazyLock::new(|| {
+        let mut all = BTreeMap::new();
+        for property in PROPERTIES {
+            for name in newer_names(property.key).chain([property.key.to_owned()]) {
+                all.entry(relaxed(&name)).or_insert(property);
+            }
+        }
+        all
+    });
+    BY_NAME.get(relaxed_key).copied()
 }
 
 /// Whether Kubernetes has created this variable for a service: `X_PORT=tcp://…`, `X_SERVICE_HOST`
