@@ -253,7 +253,7 @@ impl<C: Cluster> Keeper<C> {
             let ids: Vec<u64> = foreign.iter().map(|id| id.0).collect();
             warn!(
                 backups = ?ids,
-                "retention keeps these backups, because they lead to work that the current timeline does not contain ('skep backup timeline'). Delete them if it is not needed"
+                "retention keeps these backups, because they may lead to work that the current timeline does not contain ('skep backup timeline'). Delete them if it is not needed"
             );
             self.foreign.extend(foreign);
         }

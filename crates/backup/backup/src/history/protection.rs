@@ -5,15 +5,19 @@
 
 use std::collections::BTreeSet;
 
+use skep_admin::BranchMark;
 use skep_protocol::CutId;
 
 use crate::history::bases::BaseBackup;
 use crate::history::plan::{Facts, Need};
 use crate::history::record::Recorded;
-use crate::history::timeline::Timeline;
+use crate::history::timeline::{Cause, Timeline};
 use crate::ids::BackupId;
 use crate::inventory::status::{BackupState, BackupStatus};
 use crate::testkit::Bug;
+
+/// How long a restore in another place may still turn out to have been a test.
+const RETURN_PERIOD_MS: u64 = 7 * 24 * 3_600_000;
 
 /// Returns those of the given backups that no retention rule keeps.
 pub(crate) type Rules<'a> = dyn Fn(&[&BackupStatus]) -> Vec<BackupId> + Sync + 'a;
@@ -23,7 +27,8 @@ pub(crate) type Rules<'a> = dyn Fn(&[&BackupStatus]) -> Vec<BackupId> + Sync + '
 pub struct Expiry {
     /// Those that can be deleted.
     pub superfluous: Vec<BackupId>,
-    /// Those that stay, because they lead to work that the current timeline does not contain.
+    /// Those that stay, because they lead to work that the current timeline does not contain, or
+    /// to a cluster that may return.
     pub foreign: Vec<BackupId>,
 }
 
@@ -96,6 +101,16 @@ impl Facts {
         })
     }
 
+    /// Until the former cluster returns, a test cannot be told from a recovery.
+    fn may_be_test(&self, restored: &Timeline, former: &Timeline) -> bool {
+        let Recorded { history, bases, .. } = &self.recorded;
+        let end_ms = restored.began_ms.saturating_add(RETURN_PERIOD_MS);
+        restored.cause == Cause::Restore
+            && restored.place != former.place
+            && history.mark_of(&former.log) != Some(BranchMark::Rejected)
+            && bases.all.iter().all(|it| it.time_ms < end_ms)
+    }
+
     /// Whether one side of a restore's branch point has work that the current timeline lacks.
     fn has_abandoned_work(&self, restored: &Timeline, current: &Timeline) -> Result<bool, Need> {
         let history = &self.recorded.history;
@@ -111,7 +126,7 @@ impl Facts {
         let is_open = history
             .last_of(&left.log)
             .is_some_and(|last| last.closed.is_none());
-        if is_ancestor && restored.fences() && is_open {
+        if is_ancestor && is_open && (restored.fences() || self.may_be_test(restored, left)) {
             return Ok(true);
         }
         let tip = self.tip(&left.log)?;

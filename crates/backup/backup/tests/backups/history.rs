@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use skep_admin::BranchMark;
 use skep_backup::history::*;
 use skep_backup::journal::*;
 use skep_backup::*;
@@ -316,6 +317,42 @@ async fn retention_keeps_the_way_to_work_that_the_present_lacks() {
             "{notes:?}"
         );
     }
+}
+
+async fn amend(store: &BlobRef, log: &str, change: impl FnOnce(&mut Timeline)) {
+    let retry = RetryPolicy::never();
+    let mut recorded = Recorded::read(&**store, 0, &retry).await.unwrap();
+    change(recorded.history.last_of_mut(log).unwrap());
+    assert!(recorded.amend(&**store, &retry).await.unwrap());
+}
+
+#[tokio::test]
+async fn a_restore_elsewhere_keeps_its_base_for_a_week_or_until_it_is_chosen() {
+    let (_, store) = store();
+    branched(&store, 19_000, 29_000).await;
+    amend(&store, "c2", |it| it.place = Some("test".to_owned())).await;
+    assert_eq!(expiry(&store).await, [vec![], vec![7]]);
+
+    amend(&store, CLUSTER, |it| it.mark = Some(BranchMark::Rejected)).await;
+    assert_eq!(expiry(&store).await, [vec![7], vec![]]);
+
+    amend(&store, CLUSTER, |it| it.mark = None).await;
+    let mut logs = [1, 2].map(|at| Log::from(at, 0, (1, 9_000), 0));
+    logs.iter_mut()
+        .for_each(|log| log.lead((8 * 24 * HOUR_MS).cast_signed()));
+    back_up(&store, 9, "c2", logs.each_ref(), [0, 0]).await;
+    assert_eq!(expiry(&store).await, [vec![7, 8], vec![]]);
+}
+
+#[tokio::test]
+async fn a_fork_is_ambiguous_even_if_only_one_branch_is_restorable() {
+    let (_, store) = store();
+    branched(&store, 19_000, 29_000).await;
+    begin(&store, Timeline::new(Cause::TakeOver, "c3", 40_000)).await;
+    begin(&store, Timeline::new(Cause::TakeOver, "c2", 50_000)).await;
+    assert_eq!(point(&store, Wanted::Newest, None).await, Ok((4, 33_000)));
+    amend(&store, "c3", |it| it.mark = Some(BranchMark::Open)).await;
+    assert_eq!(point(&store, Wanted::Newest, None).await, Err(17));
 }
 
 #[tokio::test]

@@ -278,7 +278,7 @@ async fn clean(source: &BackupSource, dry_run: bool) -> Result<(), Failure> {
     }
     if !foreign.is_empty() {
         eprintln!(
-            "note: these backups stay, because they lead to work that the current timeline does not contain: {}. Delete them if it is not needed ('skep backup timeline')",
+            "note: these backups stay, because they may lead to work that the current timeline does not contain: {}. Delete them if it is not needed ('skep backup timeline')",
             joined(&foreign)
         );
     }
