@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use prost::Message;
+use skep_data_dir::EmptyStart;
 use skep_data_dir::ownership::Ownership;
 use skep_protocol::NodeId;
 use skep_protocol::quorum;
@@ -68,7 +69,7 @@ pub struct ForeignPeer {
 /// What this broker knows about the data of the others.
 #[derive(Default)]
 pub struct PeerIdentities {
-    /// Brokers whose data belongs to another cluster, and whether that has a broker with this id.
+    /// Brokers whose data belongs to another cluster, and whether this broker may be its member.
     foreign: Mutex<BTreeMap<NodeId, bool>>,
 }
 
@@ -95,7 +96,10 @@ impl PeerIdentities {
             lock(&self.foreign).remove(&peer);
             return Ok(());
         }
-        lock(&self.foreign).insert(peer, payload.others.contains_key(&own.0));
+        // An operator who accepts an empty start gives up the former cluster, whose volumes may remain.
+        let may_be_member =
+            payload.others.contains_key(&own.0) && ownership.empty_start() != EmptyStart::Accepted;
+        lock(&self.foreign).insert(peer, may_be_member);
         Err(ForeignPeer { own, peer })
     }
 
@@ -106,7 +110,7 @@ impl PeerIdentities {
         // New brokers that have formed a cluster of their own must not stop the one to be grown.
         let counted = foreign
             .iter()
-            .filter(|(node, knows_this)| **knows_this || members.contains(&node.0));
+            .filter(|(node, may_be_member)| **may_be_member || members.contains(&node.0));
         quorum::is_majority(counted.count(), members.len().saturating_sub(1))
     }
 }
@@ -160,6 +164,22 @@ mod tests {
         let admits = |payload| met.judge(&here, NodeId(2), NodeId(1), payload).is_ok();
         assert!(admits(recorded("same", "a", Some(2))));
         assert!(!admits(recorded("other", "b", None)));
+    }
+
+    #[test]
+    fn a_former_cluster_stops_a_single_broker_until_its_empty_start_is_accepted() {
+        let place = tempfile::tempdir().unwrap();
+        let here = directory(&place, "here", Some((1, "new")));
+        let former = directory(&place, "former", Some((0, "lost")));
+        for (state, stops) in [(EmptyStart::Reported, true), (EmptyStart::Accepted, false)] {
+            here.advance_empty_start(state);
+            let met = PeerIdentities::default();
+            assert!(
+                met.judge(&here, NodeId(0), NodeId(1), handshake_payload(&former))
+                    .is_err()
+            );
+            assert_eq!(met.is_foreign(&[0]), stops);
+        }
     }
 
     #[test]
