@@ -21,6 +21,8 @@ pub struct Volumes {
     pub begun: Option<u8>,
     pub verdict: Option<Verdict>,
     pub has_diverged: bool,
+    /// Whether that is due to a forced recovery, which has found no other work in the archive.
+    pub has_all_work: bool,
     /// For a restore, the work that the operator knew of.
     pub restored: Option<u8>,
     pub is_fragment: bool,
@@ -100,6 +102,7 @@ impl World {
                 awaits_brokers: false,
                 has_leaders: true,
                 comparison: match (own.has_diverged, cluster.is_compared) {
+                    (true, _) if own.has_all_work => Comparison::Recovered,
                     (true, _) => Comparison::Diverged,
                     (false, true) => Comparison::Continuous,
                     (false, false) => Comparison::Pending,
@@ -147,14 +150,14 @@ impl World {
             Some(Action::Adopt(_)) if is_stale => own.stale_log = None,
             Some(Action::Adopt(new)) => {
                 (own.stale_log, own.log, own.begun) = (own.log, Some(new), None);
-                (own.has_diverged, cluster.is_compared) = (false, false);
+                (own.has_diverged, own.has_all_work, cluster.is_compared) = (false, false, false);
             }
             Some(Action::Compare) => {
                 own.has_diverged |=
                     log.is_some_and(|it| self.archives[usize::from(it)] & !own.work != 0);
                 cluster.is_compared = true;
             }
-            Some(Action::Diverge) => own.has_diverged = true,
+            Some(Action::Diverge) => (own.has_diverged, own.has_all_work) = (true, false),
             Some(Action::Probe) => cluster.liveness = Liveness::Awaited,
             Some(Action::Acquire(log)) => self.acquire(at, log)?,
             Some(Action::Intend) => self.session.has_intent = true,

@@ -66,6 +66,8 @@ pub enum Event {
     Kill(usize),
     Install(usize, Content),
     Choose(usize),
+    /// `skep cluster recover` at production, which forces a new cluster record.
+    Recover,
     Promote,
 }
 
@@ -191,6 +193,12 @@ impl World {
                 ..empty
             },
         }
+    }
+
+    fn recover(&mut self) {
+        let own = &mut self.clusters[PRODUCTION].volumes;
+        own.has_diverged = true;
+        own.has_all_work = self.archives[usize::from(own.log.unwrap_or(0))] & !own.work == 0;
     }
 
     fn promote(&mut self) {
@@ -370,6 +378,13 @@ impl Model for World {
                     .map(|it| Event::Install(PRODUCTION, it)),
             );
             events.extend([Clone, Restore, Fragment].map(|it| Event::Install(COPY, it)));
+            let production = &self.clusters[PRODUCTION];
+            events.extend(
+                (production.is_running
+                    && production.volumes.log.is_some()
+                    && !production.volumes.has_diverged)
+                    .then_some(Event::Recover),
+            );
             events.extend((!self.is_used[STANDBY]).then_some(Event::Promote));
         }
         events
@@ -380,7 +395,11 @@ impl Model for World {
             Event::Timeout(_) => self.responder().is_some(),
             _ => matches!(
                 event,
-                Event::Kill(_) | Event::Install(..) | Event::Choose(_) | Event::Promote
+                Event::Kill(_)
+                    | Event::Install(..)
+                    | Event::Choose(_)
+                    | Event::Recover
+                    | Event::Promote
             ),
         });
         match event {
@@ -394,6 +413,7 @@ impl Model for World {
             Event::Kill(at) => self.kill(at),
             Event::Install(at, content) => self.install(at, self.volumes(content)),
             Event::Choose(at) => self.clusters[at].volumes.request = Some(Request::Choose),
+            Event::Recover => self.recover(),
             Event::Promote => self.promote(),
         }
         Ok(())
