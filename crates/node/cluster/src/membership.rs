@@ -240,7 +240,10 @@ impl Membership {
         let writer = self.host.store().map(OwnedStore::writer_status);
         Report {
             is_writer: writer.is_some_and(|it| it.is_member),
-            store_owner: places(&self.config).store_owner(),
+            store_owner: self.host.store().map_or_else(
+                || places(&self.config).store_owner(),
+                OwnedStore::cached_owner,
+            ),
             ..self.report()
         }
     }

@@ -79,6 +79,8 @@ pub struct OwnedStore {
     cluster_size: AtomicU32,
     can_rejoin: bool,
     directory: PathBuf,
+    /// As in the data directory. Most steps need it, and must not wait for the disk.
+    owner: watch::Sender<Option<StoreOwner>>,
     restored: Option<Restored>,
     continuity: Arc<Continuity>,
     sessions: Sessions,
@@ -134,6 +136,7 @@ impl OwnedStore {
             cluster_size: broker.cluster_size.into(),
             can_rejoin: broker.can_rejoin,
             directory: broker.directory.to_owned(),
+            owner: watch::Sender::new(read_store_owner(broker.directory)),
             restored: marker.map(|marker| Restored {
                 cluster: line(&marker.cluster_id),
                 incarnation: hexadecimal(&marker.incarnation.0),
@@ -176,6 +179,7 @@ impl OwnedStore {
 
     /// Prepares the start of the broker, and returns its key floor.
     pub async fn activate(&self, data: StartingData<'_>) -> Result<u64, SetupError> {
+        self.owner.send_replace(read_store_owner(&self.directory));
         let activation = activate(data, Some(&*self.store), now_ms()).await;
         let known = self
             .key()
@@ -284,8 +288,9 @@ impl OwnedStore {
         self.cached_owner().map(|owner| owner.key)
     }
 
-    fn cached_owner(&self) -> Option<StoreOwner> {
-        read_store_owner(&self.directory)
+    /// The same with the owner's name and place.
+    pub fn cached_owner(&self) -> Option<StoreOwner> {
+        self.owner.borrow().clone()
     }
 
     fn as_owner(&self, log: &str) -> StoreOwner {

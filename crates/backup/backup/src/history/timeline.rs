@@ -63,7 +63,7 @@ pub struct Timeline {
     /// Whether that cluster has also exported all its records, so its brokers may become standbys.
     #[serde(default, skip_serializing_if = "is_default")]
     pub retired: bool,
-    /// The host and data directory of the broker that began it.
+    /// The host and data directory of the broker that began it, or of a clone that continued it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub place: Option<String>,
     /// Its part in a fork.
@@ -180,11 +180,17 @@ impl History {
         }
     }
 
-    /// Ends the current timeline as an open branch, because a clone has continued its log since then.
-    pub fn split(&mut self, time_ms: u64, place: Option<String>) {
-        let Some(original) = self.0.last_mut() else {
+    /// Records that a clone has continued a log since a time. The current timeline ends there, as an
+    /// open branch. An earlier one cannot be divided, so it gets the host of its newest work.
+    pub fn split(&mut self, log: &str, time_ms: u64, place: Option<String>) {
+        let is_current = self.current().is_some_and(|it| it.log == log);
+        let Some(original) = self.last_of_mut(log) else {
             return;
         };
+        if !is_current {
+            original.place = place;
+            return;
+        }
         let clone = Timeline {
             cause: Cause::TakeOver,
             began_ms: time_ms,
@@ -299,6 +305,25 @@ impl History {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_work_of_a_clone_never_has_the_host_of_its_original() {
+        for (logs, expected) in [
+            (&["a"][..], [None, Some("clone")]),
+            (&["a", "b"], [Some("clone"), None]),
+        ] {
+            let mut history = History::default();
+            for log in logs {
+                history.push(Timeline::new(Cause::Start, log, 0));
+            }
+            history.split("a", 5, Some("clone".to_owned()));
+            assert_eq!(
+                Vec::from_iter(history.all().iter().map(|it| it.place.as_deref())),
+                expected
+            );
+            assert_eq!(history.current().map(|it| &*it.log), logs.last().copied());
+        }
+    }
 
     #[test]
     fn a_time_is_looked_up_in_the_source_of_a_rollback() {

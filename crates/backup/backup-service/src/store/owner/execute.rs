@@ -136,6 +136,7 @@ impl OwnedStore {
             Action::Split => {
                 if let Some(twin) = &seen.twin {
                     recorded.history.split(
+                        log,
                         twin.time_ms,
                         twin.members.first().map(|it| it.place.clone()),
                     );
@@ -244,6 +245,7 @@ impl OwnedStore {
         let number = known.unwrap_or(first.map_or(1, |it| it.number));
         self.name_timeline(number, &owner.key);
         write_store_owner(&self.directory, owner).map_err(|error| self.error(error.to_string()))?;
+        self.owner.send_replace(Some(owner.clone()));
         // Last, so that a crash cannot leave the former key without the evidence against it.
         self.continuity.set_log(&owner.key, number);
         Ok(())

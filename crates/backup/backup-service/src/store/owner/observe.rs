@@ -6,7 +6,8 @@ use std::time::Duration;
 use futures::future::OptionFuture;
 use skep_admin::{Ownership, WriterStatus};
 use skep_backup::history::{
-    Cause, Head, History, Planner, Recorded, Search, WriterSession, other_part, read_owner,
+    Cause, Head, History, Planner, Recorded, Search, Timeline, WriterSession, other_part,
+    read_owner,
 };
 use skep_backup::testkit::Bug;
 use skep_backup::{
@@ -85,13 +86,13 @@ impl Stored {
         }
     }
 
-    /// Whether the current timeline is still the one that a clone has continued.
+    /// Whether a clone's work is still recorded as that of its original.
     fn lacks(&self, twin: &WriterSession) -> bool {
         let is_theirs = |place| twin.members.iter().any(|it| Some(&it.place) == place);
         self.head
             .history
-            .current()
-            .is_some_and(|it| it.log == twin.log && !is_theirs(it.place.as_ref()))
+            .last_of(&twin.log)
+            .is_some_and(|it| !is_theirs(it.place.as_ref()))
     }
 
     /// The search for a successor is slow in a long history, so only the `relevant` logs have one.
@@ -196,14 +197,17 @@ impl OwnedStore {
         };
         let search = Search::any(now_ms(), RetryPolicy::never());
         let mut planner = Planner::new(&*self.store, recorded.clone(), search);
-        let timelines = recorded.history.all().len() as u32;
-        if (1..=timelines).contains(&restored.next_timeline)
-            || planner.precedes_fork(&restored.origin)
-        {
+        // An in-place restore announces that it leaves out the work during its preparation. An empty
+        // cluster may begin its timeline only then.
+        let is_in_place = *self.request.borrow() == Some(Request::InPlace);
+        let is_news = |it: &Timeline| {
+            (1..=it.number).contains(&restored.next_timeline)
+                && !(is_in_place && it.cause == Cause::EmptyStart)
+        };
+        if recorded.history.all().iter().any(is_news) || planner.precedes_fork(&restored.origin) {
             return Ok(true);
         }
-        // An in-place restore announces that it leaves out the work during its preparation.
-        if *self.request.borrow() == Some(Request::InPlace) {
+        if is_in_place {
             return Ok(false);
         }
         match planner.newest_ms().await {
