@@ -9,6 +9,7 @@
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
+mod advice;
 mod campaign;
 mod checks;
 mod client;

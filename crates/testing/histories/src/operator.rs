@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 use skep_system::clock::now_ms;
 
+use crate::advice::{Advice, COMMANDS, commands};
 use crate::checks::restorer::NEWEST;
 use crate::operations::volumes::erase;
 use crate::violation::{Check, ensure, eventually};
@@ -12,19 +13,19 @@ use crate::world::World;
 
 /// How long the operator lets a cluster try by itself.
 const PATIENCE: Duration = Duration::from_secs(8);
-/// What health may advise, and the request that follows the advice.
-const REMEDIES: [(&str, &str); 3] = [
-    ("skep cluster recover", "/actuator/cluster/recover"),
-    (
-        "skep cluster accept-empty",
-        "/actuator/cluster/acceptEmptyStart",
-    ),
-    ("skep backup choose", "/actuator/backupStore/takeOver"),
-];
 
-/// Data that was set aside is only reported.
+/// The commands that decide about a loss, with their routes.
+fn decisions() -> impl Iterator<Item = (&'static str, &'static str)> {
+    COMMANDS
+        .into_iter()
+        .filter_map(|(command, advice)| match advice {
+            Advice::Decide(path) => Some((command, path)),
+            _ => None,
+        })
+}
+
 fn advises(text: &str, command: &str) -> bool {
-    text.contains(command) && !text.contains("was set aside")
+    commands(text).any(|it| it.starts_with(command))
 }
 
 impl World {
@@ -53,7 +54,7 @@ impl World {
             self.primary.supervise()?;
             self.follow_advice();
             let mut left = self.primary.problems();
-            left.retain(|text| REMEDIES.iter().any(|(advice, _)| advises(text, advice)));
+            left.retain(|text| decisions().any(|(advice, _)| advises(text, advice)));
             ensure!(left.is_empty(), "advice", "health still says {left:?}");
             Ok(())
         })
@@ -79,7 +80,7 @@ impl World {
                 response.is_ok()
             })
         };
-        REMEDIES.iter().any(|(advice, path)| {
+        decisions().any(|(advice, path)| {
             follow(advice, path, json!({}))
                 || path.ends_with("recover") && follow(advice, path, json!({"force": true}))
         })

@@ -119,6 +119,9 @@ const PLAIN: &[&[Operation]] = &[
             restarts: [false, true, true],
         },
     ],
+    // The restore that health names returns the lost work.
+    &[RestoreAsAdvised(RolledBack)],
+    &[RestoreAsAdvised(Empty)],
 ];
 
 /// The store fails when one of these operations changes its history.

@@ -33,6 +33,8 @@ pub enum Scenario {
     TwoPromotions,
     /// The first broker of a grown cluster loses its volume, and starts before the others
     LatePeers,
+    /// A cluster shrinks, starts empty, and grows onto the volumes that the former one has left
+    FormerVolumes,
     /// From one broker to three, with more partitions, and back; consecutive seeds disturb it differently
     Scaling,
     /// New brokers replace the only one; consecutive seeds disturb it differently, and odd ones have no archive
@@ -166,6 +168,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         | Scenario::Replacement
         | Scenario::SpareStandbys
         | Scenario::LatePeers
+        | Scenario::FormerVolumes
         | Scenario::Repair => changes(scenario, standby, seed),
         Scenario::FirstChange | Scenario::Progress | Scenario::Size => Vec::new(),
         Scenario::Regression => return crate::regressions::steps(seed),
@@ -208,6 +211,12 @@ fn changes(scenario: Scenario, standby: Operation, seed: u64) -> Vec<Operation> 
         Scenario::LatePeers => vec![
             resize(3, 1),
             Replace([Volume::Empty, Volume::Late, Volume::Late]),
+        ],
+        Scenario::FormerVolumes => vec![
+            resize(3, 0),
+            resize(1, 0),
+            Replace([Volume::Empty; 3]),
+            resize(3, 0),
         ],
         Scenario::Replacement => vec![Backup, scale(Change::Excursion)],
         _ => vec![

@@ -6,7 +6,9 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use skep_admin::conditions::{Condition, Severity};
 use skep_system::clock::now_ms;
 
 use crate::client::Client;
@@ -255,10 +257,27 @@ impl Site {
     }
 
     pub fn problems_of(&self, broker: usize) -> Vec<String> {
+        self.health_details(broker, "problems")
+    }
+
+    /// The warnings and critical conditions, each with its broker.
+    pub fn conditions(&self) -> Vec<(usize, Condition)> {
+        let of = |broker| {
+            self.health_details::<Condition>(broker, "conditions")
+                .into_iter()
+                .map(move |it| (broker, it))
+        };
+        self.running()
+            .flat_map(of)
+            .filter(|(_, it)| it.severity > Severity::Notice)
+            .collect()
+    }
+
+    fn health_details<T: DeserializeOwned>(&self, broker: usize, name: &str) -> Vec<T> {
         let health = self
             .management(broker)
             .request("GET", "/actuator/health", &Value::Null);
-        let listed = health.map_or(Value::Null, |it| it.body["details"]["problems"].clone());
+        let listed = health.map_or(Value::Null, |it| it.body["details"][name].clone());
         serde_json::from_value(listed).unwrap_or_default()
     }
 

@@ -145,7 +145,7 @@ impl World {
         self.incident = Incident {
             has_injection: injection.is_some(),
             timelines: Some(0),
-            earlier_reports: self.primary.problems(),
+            earlier_reports: self.check_advice(false)?,
             ..Incident::default()
         };
         self.platform
@@ -336,6 +336,7 @@ impl World {
     /// In the end, all promises hold, and every instance continues exactly once.
     pub fn finish(&mut self) -> Check {
         self.check_promises()?;
+        self.check_advice(true)?;
         let (rest, mut shipped) = (self.primary.rest(), Vec::new());
         for number in &self.primary.orders {
             let message = json!({"name": "paid", "correlationKey": number.to_string(), "timeToLive": 600_000});

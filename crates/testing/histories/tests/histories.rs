@@ -122,6 +122,13 @@ fn an_empty_broker_waits_for_its_late_peers() {
 }
 
 #[test]
+fn volumes_of_a_former_cluster_do_not_stop_its_successor() {
+    let trace =
+        assert_passes("--scenario=former-volumes --seed=0 --seeds=4 --verbose --log=skep=warn");
+    assert!(trace.contains("data directory of another cluster"));
+}
+
+#[test]
 fn a_change_waits_for_the_first_record() {
     assert_passes("--scenario=first-change --seed=0 --seeds=4");
 }

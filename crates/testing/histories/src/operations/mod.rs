@@ -61,6 +61,8 @@ pub enum Operation {
         is_staggered: bool,
     },
     Replace(volumes::Replacement),
+    /// The same for all volumes, followed by the restore that health names.
+    RestoreAsAdvised(volumes::Volume),
     /// A broker gets the volume of the next one, and vice versa, until the operator notices.
     Swap(usize),
     SecondCluster(copies::SecondCluster),
@@ -146,6 +148,7 @@ impl World {
             Operation::RestoreRanges => self.restore_ranges()?,
             Operation::Snapshot { is_staggered } => self.snapshot(is_staggered)?,
             Operation::Replace(replacement) => self.replace_volumes(replacement)?,
+            Operation::RestoreAsAdvised(volume) => self.restore_as_advised(volume)?,
             Operation::Swap(broker) => self.swap_volumes(broker)?,
             Operation::SecondCluster(second) => self.run_second_cluster(second)?,
             Operation::Twins(origin) => self.run_twins(origin)?,
