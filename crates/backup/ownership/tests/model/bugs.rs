@@ -65,7 +65,11 @@ pub fn decide(bug: Option<Bug>, facts: &mut Facts<u8>) -> Decision<u8> {
             cluster.tenure = Tenure::Exclusive
         }
         Some(Bug::StaleCache)
-            if cluster.log.is_some() && cluster.comparison != Comparison::Diverged =>
+            if cluster.log.is_some()
+                && !matches!(
+                    cluster.comparison,
+                    Comparison::Diverged | Comparison::Recovered
+                ) =>
         {
             (cluster.known_logs, session.log) = (Vec::new(), None)
         }
