@@ -15,6 +15,10 @@ use crate::settings::{Retention, Settings};
 
 /// The id of the operator's first backup.
 pub const FIRST: u64 = 100;
+const DELAYED_STANDBY: Operation = AddStandby {
+    brokers: 1,
+    delay_ms: 5_000,
+};
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub enum Scenario {
@@ -153,14 +157,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
                 deletes: false,
             },
         ],
-        Scenario::DelayedStandby => vec![
-            AddStandby {
-                brokers: 1,
-                delay_ms: 5_000,
-            },
-            Work,
-            Work,
-        ],
+        Scenario::DelayedStandby => vec![DELAYED_STANDBY, Work, Work],
         Scenario::StandbyAfterLoss => vec![Backup, standby, back, Replace([Volume::Empty; 3])],
         Scenario::TwoPromotions => vec![standby, ChangeRoles(RoleChange::PromoteBoth)],
         Scenario::Costs => vec![standby],
