@@ -306,11 +306,14 @@ impl Membership {
         match request {
             Request::Report => {}
             Request::AcceptEmptyStart => self.advance_empty_start(EmptyStart::Accepted),
-            // The others have no log to branch from, and cannot be elected first.
-            Request::Branch if self.report().content == Content::Used => {
-                self.host.branch(self.has_stored_work().await)
+            Request::Branch => {
+                // Any broker may come to begin the timeline, and then repeats this comparison.
+                let has_all_work = self.has_stored_work().await;
+                // The others have no log to branch from, and cannot be elected first.
+                if self.report().content == Content::Used {
+                    self.host.branch(has_all_work);
+                }
             }
-            Request::Branch => {}
             Request::Recover { partitions, term } => {
                 self.recover_record().await;
                 let all = join_all(partitions.iter().map(|loss| self.accept_loss(loss, term)));

@@ -54,6 +54,8 @@ struct State {
     led: BTreeSet<u32>,
     /// Those of them that have not been led since a loss was declared.
     led_before_loss: BTreeSet<u32>,
+    /// The ends of the logs that the last recovery has continued.
+    recovered_ends: Option<Vec<(u32, u64)>>,
     key_ceiling: u64,
     has_jumped: bool,
     /// The keys that the log had earlier in this run.
@@ -112,6 +114,7 @@ impl Continuity {
                 has_run_with_store: false,
                 led: BTreeSet::new(),
                 led_before_loss: BTreeSet::new(),
+                recovered_ends: None,
                 key_ceiling: 0,
                 has_jumped: false,
                 former_logs: Vec::new(),
@@ -185,6 +188,24 @@ impl Continuity {
     pub fn branch_from(&self, log: &str) {
         self.change(|state| state.evidence.log == log && state.diverge(false));
         self.changed.notify_one();
+    }
+
+    pub(super) fn set_recovered_ends(&self, ends: Vec<(u32, u64)>) {
+        let mut state = self.state();
+        // A repeated recovery may see work from after the first one, which the store cannot have.
+        let mut all = state
+            .recovered_ends
+            .take()
+            .filter(|_| state.evidence.has_diverged)
+            .unwrap_or_default();
+        all.extend(ends);
+        all.sort_unstable();
+        all.dedup_by_key(|(partition, _)| *partition);
+        state.recovered_ends = Some(all);
+    }
+
+    pub(super) fn recovered_ends(&self) -> Option<Vec<(u32, u64)>> {
+        self.state().recovered_ends.clone()
     }
 
     /// The floor that the store must know, which covers the keys that leaders have skipped.
@@ -336,7 +357,7 @@ impl Continuity {
                 state.evidence.ends.retain(|(_, end)| *end > 0);
                 state.former_logs.retain(|one| one != log);
                 state.former_logs.push(former);
-                state.tips = None;
+                (state.tips, state.recovered_ends) = (None, None);
             }
             let timelines = &mut state.activation.timelines;
             timelines.entry(log.to_owned()).or_insert(timeline);

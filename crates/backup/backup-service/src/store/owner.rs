@@ -269,12 +269,26 @@ impl OwnedStore {
         }
     }
 
-    /// Whether the store is known to have no entry at or after these indexes of these partitions.
-    pub async fn ends_before(&self, ends: &[(u32, u64)]) -> bool {
+    /// Notes the index after the last entry of each partition that is being recovered. Returns
+    /// whether the store is known to have no later one.
+    pub async fn recover_at(&self, ends: Vec<(u32, u64)>) -> bool {
+        self.continuity.set_recovered_ends(ends);
+        matches!(
+            timeout(LOSS_TIMEOUT, self.has_recovered_all()).await,
+            Ok(Ok(true))
+        )
+    }
+
+    /// A broker that has started since the recovery cannot tell, and assumes a loss.
+    async fn has_recovered_all(&self) -> Result<bool, BackupError> {
+        let Some(ends) = self.continuity.recovered_ends() else {
+            return Ok(false);
+        };
         let log = self.continuity.evidence().log;
-        let tips = timeout(LOSS_TIMEOUT, Tips::read(&*self.store, &log, ends, now_ms()));
-        matches!(tips.await, Ok(Ok(tips)) if tips.marks.iter().all(|tip| {
-            ends.iter().any(|(partition, end)| tip.partition == *partition && tip.index < *end)
+        let tips = Tips::read(&*self.store, &log, &ends, now_ms()).await?;
+        Ok(tips.marks.iter().all(|tip| {
+            ends.iter()
+                .any(|(partition, end)| tip.partition == *partition && tip.index < *end)
         }))
     }
 

@@ -23,6 +23,7 @@ pub enum Bug {
     FragmentFounds,
     RestoreWaits,
     OldRestoreDecides,
+    RecoveryComparedOnce,
 }
 
 /// With the number of incidents that each needs, and the invariant that finds it.

@@ -6,7 +6,7 @@ use skep_ownership::{
     Liveness, Log, Membership, Permit, Presence, Request, Restore, State, Tenure, Verdict,
 };
 
-use crate::bugs::decide;
+use crate::bugs::{Bug, decide};
 use crate::world::{Session, World, ensure};
 
 /// What outlives a restart.
@@ -102,7 +102,9 @@ impl World {
                 awaits_brokers: false,
                 has_leaders: true,
                 comparison: match (own.has_diverged, cluster.is_compared) {
-                    (true, _) if own.has_all_work => Comparison::Recovered,
+                    (true, _) if own.has_all_work && !self.finds_later_work(at) => {
+                        Comparison::Recovered
+                    }
                     (true, _) => Comparison::Diverged,
                     (false, true) => Comparison::Continuous,
                     (false, false) => Comparison::Pending,
@@ -113,6 +115,15 @@ impl World {
         };
         let decision = decide(self.bug, &mut facts);
         (facts, decision)
+    }
+
+    /// The second comparison of a recovery.
+    fn finds_later_work(&self, at: usize) -> bool {
+        let own = &self.clusters[at].volumes;
+        self.session.holder == Some(at)
+            && self.session.has_intent
+            && self.bug != Some(Bug::RecoveryComparedOnce)
+            && self.archives[usize::from(own.log.unwrap_or(0))] & !own.work != 0
     }
 
     /// Takes one step. Returns whether it had an effect outside the permit.

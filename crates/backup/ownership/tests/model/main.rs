@@ -8,10 +8,10 @@ mod bugs;
 mod cluster;
 mod world;
 
-use skep_explore::explore;
+use skep_explore::{Model, explore};
 
-use crate::bugs::BUGS;
-use crate::world::World;
+use crate::bugs::{BUGS, Bug};
+use crate::world::{COPY, Content, Event, World};
 
 #[test]
 fn invariants_hold_in_every_state() {
@@ -19,6 +19,20 @@ fn invariants_hold_in_every_state() {
     let states = explore(World::new(incidents, None)).unwrap();
     println!("{states} states with {incidents} incidents");
     assert!(states > 100_000);
+}
+
+/// One incident deeper than the search of all states can afford.
+#[test]
+fn clone_that_works_during_a_recovery_opens_a_fork() {
+    let start = |bug| {
+        let mut world = World::new(4, bug);
+        world.apply(Event::Install(COPY, Content::Clone)).unwrap();
+        world.apply(Event::Recover).unwrap();
+        world
+    };
+    explore(start(None)).unwrap();
+    let found = explore(start(Some(Bug::RecoveryComparedOnce))).unwrap_err();
+    assert_eq!(found.violation, "no silent choice");
 }
 
 #[test]

@@ -9,7 +9,7 @@ use crate::bugs::Bug;
 use crate::cluster::{Cluster, Volumes, Write};
 
 const PRODUCTION: usize = 0;
-const COPY: usize = 1;
+pub const COPY: usize = 1;
 const STANDBY: usize = 2;
 /// More rounds than any cluster needs without further incidents.
 const ROUNDS_MAX: usize = 60;

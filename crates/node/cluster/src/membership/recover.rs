@@ -217,7 +217,7 @@ impl Membership {
         });
         let ends = Vec::from_iter(ends);
         match self.host.store() {
-            Some(store) => store.ends_before(&ends).await,
+            Some(store) => store.recover_at(ends).await,
             None => false,
         }
     }

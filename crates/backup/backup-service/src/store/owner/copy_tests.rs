@@ -84,6 +84,11 @@ impl Cluster {
         continuity.key_floor() > before
     }
 
+    async fn recover_at(&self, end: u64) -> bool {
+        let all = self.brokers.iter().map(|it| it.recover_at(vec![(1, end)]));
+        futures::future::join_all(all).await == [true; 3]
+    }
+
     /// Archives entry 20, which begins epoch 3 at the time 500.
     async fn archive(&self, log: &str) -> Result<(), BackupError> {
         let partition = skep_backup::PartitionId(1);
@@ -362,11 +367,19 @@ async fn only_a_recovery_that_lacks_archived_work_is_reported() {
     for (end, fork) in [(20, Some(1)), (21, None)] {
         let (_store, _volumes, owner, key) = original(Plan::None).await;
         owner.archive(&key).await.unwrap();
-        let survivor = &owner.brokers[1];
-        survivor
-            .continuity
-            .branch(survivor.ends_before(&[(1, end)]).await);
+        let has_all_work = owner.recover_at(end).await;
+        owner.brokers[1].continuity.branch(has_all_work);
         assert_ne!(owner.settle(State::Owner).await.unwrap(), key);
         assert_eq!(owner.brokers[0].fork(), fork);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn work_that_is_archived_during_a_recovery_opens_a_fork() {
+    let (_store, _volumes, owner, key) = original(Plan::None).await;
+    assert!(owner.recover_at(20).await);
+    owner.archive(&key).await.unwrap();
+    owner.brokers[1].continuity.branch(true);
+    assert_ne!(owner.settle(State::Owner).await.unwrap(), key);
+    assert_eq!(owner.brokers[0].fork(), Some(1));
 }

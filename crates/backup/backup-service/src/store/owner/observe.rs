@@ -354,7 +354,7 @@ impl OwnedStore {
             .succession(&session, written.filter(|_| is_outside))
             .await?;
         let is_original = !matches!(succession, Succession::Unknown);
-        let comparison = self.continuity.comparison();
+        let comparison = self.comparison(&session, &stored).await?;
         // A clone that has stopped without storing anything has left no branch.
         let counts = is_outside && of_session.may_run || comparison == Comparison::Diverged;
         let twin = succession
@@ -394,6 +394,24 @@ impl OwnedStore {
             ownership,
             twin,
         })
+    }
+
+    /// The store may have got work since a recovery, so it is compared again before the timeline begins.
+    async fn comparison(
+        &self,
+        session: &WriterSession,
+        stored: &Stored,
+    ) -> Result<Comparison, BackupError> {
+        let comparison = self.continuity.comparison();
+        if comparison == Comparison::Recovered
+            && session.has(&self.sessions.own)
+            && session.intent == Some(stored.head.revision)
+            && !self.has_recovered_all().await?
+        {
+            self.continuity.branch_from(&self.key().unwrap_or_default());
+            return Ok(Comparison::Diverged);
+        }
+        Ok(comparison)
     }
 
     async fn session_facts(
