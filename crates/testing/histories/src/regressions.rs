@@ -7,6 +7,7 @@ use crate::operations::Step;
 use crate::operations::copies::Origin;
 use crate::operations::damage::Object;
 use crate::operations::scaling::{Change, Disturbance};
+use crate::operations::standby::RoleChange;
 use crate::operations::volumes::Volume::*;
 use crate::platform::bucket::{Fault, Injection, Requests};
 use crate::scenarios::FIRST;
@@ -122,6 +123,24 @@ const PLAIN: &[&[Operation]] = &[
     // The restore that health names returns the lost work.
     &[RestoreAsAdvised(RolledBack)],
     &[RestoreAsAdvised(Empty)],
+    // A standby without a quorum says so before it is needed.
+    &[
+        AddStandby {
+            brokers: 3,
+            delay_ms: 0,
+        },
+        KillStandby { loses_volume: true },
+        Scale(
+            Change::Resize {
+                brokers: 1,
+                added_partitions: 0,
+            },
+            Disturbance::None,
+        ),
+        ChangeRoles(RoleChange::Switchover),
+        KillStandby { loses_volume: true },
+        ChangeRoles(RoleChange::Switchover),
+    ],
 ];
 
 /// The store fails when one of these operations changes its history.

@@ -12,6 +12,7 @@ use skep_cluster::router::Router;
 use skep_cluster::standby_reads::Reads;
 use skep_config::BrokerConfig;
 use skep_management::Health;
+use skep_protocol::quorum;
 use skep_recovery::identity::Keeper;
 use skep_recovery::standby::StandbyData;
 use skep_standby::follow::{Data as _, Follower};
@@ -130,6 +131,19 @@ impl Standby {
         (is_original && self.router.nodes.has_refused([0; 16])).then(|| BESIDE_PRIMARY.to_owned())
     }
 
+    /// Each broker follows on its own, so nothing else fails before a promotion does.
+    fn missing_quorum(&self) -> Option<String> {
+        let topology = self.router.view.topology();
+        let is_absent = |id: &u32| {
+            *id != self.config.node_id && topology.brokers().iter().all(|it| it.node.0 != *id)
+        };
+        (1..=self.config.partitions_count()).find_map(|partition| {
+let replicas = self.config.cluster.replicas(partition);
+let absent = Vec::from_iter(replicas.iter().copied().filter(is_absent));
+(!quorum::is_majority(replicas.len() - absent.len(), replicas.len())).then(|| format!("This site cannot be promoted: partition {partition} has no quorum without the brokers {absent:?}. Start them, or check the network. If they were removed, correct zeebe.broker.cluster.clusterSize and replicationFactor, and start the site with new data directories"))
+})
+    }
+
     /// Makes the state durable, after [`Standby::run`] has ended. Blocks.
     pub fn close(&self) {
         self.site.stop();
@@ -172,6 +186,7 @@ impl Standby {
         );
         problems.extend(recorded.and_then(|it| self.site.lease_problem(&it.history)));
         problems.extend(self.router.view.problems());
+        problems.extend(self.missing_quorum());
         problems
     }
 }

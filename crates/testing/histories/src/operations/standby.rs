@@ -46,6 +46,19 @@ fn is_standby(site: &Site) -> bool {
         .all(|broker| status(site, broker).is_ok_and(|it| it.role == SiteRole::Standby))
 }
 
+fn await_promotable(site: &Site, expected: bool) -> Check {
+    eventually(|| {
+        let problems = status(site, 0)?.problems;
+        let is_refused = problems.iter().any(|it| it.contains("cannot be promoted"));
+        ensure!(
+            is_refused != expected,
+            "reported",
+            "the standby's problems are {problems:?}"
+        );
+        Ok(())
+    })
+}
+
 pub fn request(site: &Site, change: RoleChange) -> Request {
     let (path, body) = match change {
         RoleChange::Switchover => (
@@ -83,7 +96,17 @@ impl World {
             erase(&standby.volume(0))?;
             standby.orders.clear();
         }
-        standby.start([0])
+        standby.start([0])?;
+        let has_shrunk = standby.configured.is_some_and(|it| it.brokers > 1);
+        if loses_volume && has_shrunk && standby.settings.brokers == 1 {
+            // Only that volume had the site's size.
+            await_promotable(standby, false)?;
+            standby.kill([0]);
+            erase(&standby.volume(0))?;
+            standby.configured = None;
+            standby.start([0])?;
+        }
+        await_promotable(standby, true)
     }
 
     pub fn follow_late_objects(&mut self) -> Check {
