@@ -7,7 +7,7 @@ pub mod restorer;
 pub mod size;
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use rand::seq::IteratorRandom;
 use serde_json::Value;
@@ -28,7 +28,7 @@ const STATUS: &str = "/actuator/backupRecovery";
 impl World {
     /// The reported lag covers every order that a restore lacks, within the archive interval.
     pub fn check_lag(&mut self) -> Check {
-        let asked = Instant::now();
+        let (asked, asked_ms) = (Instant::now(), now_ms());
         let Ok(status) = self.primary.admin().get::<RecoveryStatus>(STATUS) else {
             return Ok(());
         };
@@ -41,18 +41,25 @@ impl World {
             return Ok(());
         };
         let attempt = self.restore_current(&self.store())?;
-        // Work that is dated in the future has no age.
-        let is_undated = self.faults.skew
-            && status.restore_point_ms
-                > Some(now_ms().saturating_add_signed(
-                    self.platform.simulation().map_or(0, |it| it.skew_ms()),
-                ));
+        // After a clock has gone back, work is dated in the future, and ages only from that date.
+        let skew_ms = self.platform.simulation().map_or(0, |it| it.skew_ms());
+        let age_max = match status.restore_point_ms.filter(|_| self.faults.skew) {
+            Some(point_ms) => Duration::from_millis(
+                asked_ms
+                    .saturating_add_signed(skew_ms)
+                    .saturating_sub(point_ms),
+            ),
+            None => Duration::MAX,
+        };
         let is_true = attempt.as_ref().is_ok_and(|restored| {
             let is_admitted = |number| {
                 let age = asked.duration_since(self.ledger.orders[number].acknowledged);
                 lag_ms > 0
-                    && (is_undated
-                        || age.saturating_sub(ARCHIVE_INTERVAL).as_millis() <= lag_ms.into())
+                    && age
+                        .min(age_max)
+                        .saturating_sub(ARCHIVE_INTERVAL)
+                        .as_millis()
+                        <= lag_ms.into()
             };
             let present = &self.primary.orders;
             restored.orders.is_subset(present)
