@@ -3,6 +3,7 @@
 
 pub(super) mod goal;
 mod omitted;
+mod rejected;
 
 use std::collections::BTreeMap;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -537,24 +538,6 @@ impl Facts {
             partition: gap.partition,
             detail: format!("{}; it is whole up to {}", gap.reason, shown(route.time_ms)),
         }))
-    }
-
-    /// A clone, or work that an operator has rejected, was current at its time, but is rarely meant.
-    fn beside_choice(&self, timeline: &Timeline, route: &Route) -> Option<RestoreError> {
-        let history = &self.recorded.history;
-        let mut rollbacks = history
-            .descent(history.current()?)
-            .filter_map(|it| it.rollback.as_ref());
-        let fork_ms = rollbacks
-            .find(|it| it.from == timeline.log && !it.has_all_work)?
-            .time_ms;
-        let is_left =
-            timeline.mark? == BranchMark::Rejected || timeline.resumed_ms >= Some(fork_ms);
-        let number = timeline.number;
-        (is_left && (1..route.time_ms).contains(&fork_ms)).then(|| RestoreError::Ambiguous {
-reason: format!("that time is on timeline {number}, whose work after {} the current timeline does not contain", shown(fork_ms)),
-candidates: vec![format!("--timeline={number} --to={}", shown(fork_ms)), candidate(timeline, route)],
-})
     }
 
     /// A cluster that began without data is the newest one, but rarely the one that is missed.

@@ -78,7 +78,7 @@ pub struct Rollback {
     pub from: String,
     /// By partition: the index after the copy's last entry; 0 if the partition began empty.
     pub ends: BTreeMap<u32, u64>,
-    /// The approximate time of the copy, only for display; 0 if it is unknown.
+    /// The approximate time of the copy; 0 if it is unknown.
     #[serde(default, skip_serializing_if = "is_default")]
     pub time_ms: u64,
     /// Whether it had all that the store has of that log.

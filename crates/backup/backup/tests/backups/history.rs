@@ -103,6 +103,39 @@ async fn a_rollback_without_a_backup_does_not_stand_for_the_abandoned_work() {
 }
 
 #[tokio::test]
+async fn rejected_work_is_recognised_without_the_time_of_its_rollback() {
+    for (time_ms, has_archive) in [(12_500, true), (0, true), (39_000, true), (39_000, false)] {
+        let (_, store) = store();
+        begin(&store, Timeline::new(Cause::Start, CLUSTER, 9_000)).await;
+        let logs = cluster(20_000);
+        back_up(&store, 7, CLUSTER, logs.each_ref(), [2, 2]).await;
+        back_up(&store, 8, CLUSTER, logs.each_ref(), [14, 14]).await;
+        for log in logs.iter().filter(|_| has_archive) {
+            log.store(&store, CLUSTER, &[(0, 7), (7, log.next())]).await;
+        }
+        let rollback = Some(skep_backup::history::Rollback {
+            from: CLUSTER.to_owned(),
+            ends: [(1, 7), (2, 7)].into(),
+            time_ms,
+            has_all_work: false,
+        });
+        begin(
+            &store,
+            Timeline {
+                rollback,
+                ..Timeline::new(Cause::TakeOver, "c2", 40_000)
+            },
+        )
+        .await;
+        amend(&store, CLUSTER, |it| it.mark = Some(BranchMark::Rejected)).await;
+        let rejected = at(if has_archive { 13_200 } else { 18_000 });
+        assert!(point(&store, at(12_200), None).await.is_ok());
+        assert_eq!(point(&store, rejected, None).await, Err(17), "{time_ms}");
+        assert!(point(&store, rejected, Some(1)).await.is_ok());
+    }
+}
+
+#[tokio::test]
 async fn a_later_log_that_does_not_continue_the_base_is_a_gap() {
     let (_, store) = store();
     begin(&store, Timeline::new(Cause::Start, CLUSTER, 9_000)).await;

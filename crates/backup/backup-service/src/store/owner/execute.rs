@@ -33,8 +33,16 @@ fn branch_point(own: &LogEvidence, peers: &[Option<WriterStatus>]) -> Rollback {
         .flatten()
         .map(|peer| &peer.evidence)
         .chain([own]);
-    for evidence in all.filter(|one| one.log == own.log) {
-        time_ms = evidence.time_ms.max(time_ms);
+    let all = all.filter(|one| one.log == own.log);
+    for evidence in all.clone() {
+        // A partition's second leader has seen the time of the first one, not that of the copy.
+        let is_successor = evidence.epochs.first().is_some_and(|first| {
+            let mut epochs = all.clone().flat_map(|one| &one.epochs);
+            epochs.any(|it| it.partition == first.partition && it.epoch < first.epoch)
+        });
+        if !is_successor {
+            time_ms = evidence.time_ms.max(time_ms);
+        }
         for &(partition, end) in &evidence.ends {
             let has_led = evidence.epochs.iter().any(|one| one.partition == partition);
             let ranked = (end > 0 && !has_led, end);
@@ -347,4 +355,33 @@ fn unless_full(written: Result<(), BackupError>) -> Result<(), BackupError> {
         .err()
         .filter(BackupError::is_transient)
         .map_or(Ok(()), Err)
+}
+
+#[cfg(test)]
+mod tests {
+    use skep_admin::LogMark;
+
+    use super::*;
+
+    #[test]
+    fn a_change_of_leader_does_not_move_the_time_of_a_rollback() {
+        let led = |partition, epoch, time_ms| LogEvidence {
+            time_ms,
+            epochs: vec![LogMark {
+                partition,
+                index: epoch,
+                epoch,
+                position: 0,
+                time: None,
+            }],
+            ..LogEvidence::default()
+        };
+        let peers = [led(1, 3, 100), led(2, 7, 110)].map(|evidence| {
+            Some(WriterStatus {
+                evidence,
+                ..WriterStatus::default()
+            })
+        });
+        assert_eq!(branch_point(&led(1, 4, 900), &peers).time_ms, 110);
+    }
 }
