@@ -138,10 +138,10 @@ impl Standby {
             *id != self.config.node_id && topology.brokers().iter().all(|it| it.node.0 != *id)
         };
         (1..=self.config.partitions_count()).find_map(|partition| {
-let replicas = self.config.cluster.replicas(partition);
-let absent = Vec::from_iter(replicas.iter().copied().filter(is_absent));
-(!quorum::is_majority(replicas.len() - absent.len(), replicas.len())).then(|| format!("This site cannot be promoted: partition {partition} has no quorum without the brokers {absent:?}. Start them, or check the network. If they were removed, correct zeebe.broker.cluster.clusterSize and replicationFactor, and start the site with new data directories"))
-})
+            let replicas = self.config.cluster.replicas(partition);
+            let absent = Vec::from_iter(replicas.iter().copied().filter(is_absent));
+            (!quorum::is_majority(replicas.len() - absent.len(), replicas.len())).then(|| format!("This site cannot be promoted: partition {partition} has no quorum without the brokers {absent:?}. Start them, or check the network. If they were removed, correct zeebe.broker.cluster.clusterSize and replicationFactor, and start the site with new data directories"))
+        })
     }
 
     /// Makes the state durable, after [`Standby::run`] has ended. Blocks.
