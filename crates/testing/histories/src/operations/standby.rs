@@ -95,6 +95,8 @@ impl World {
         if loses_volume {
             erase(&standby.volume(0))?;
             standby.orders.clear();
+            // Only the volume of a former primary may have said that it is a standby.
+            standby.settings.standby = true;
         }
         standby.start([0])?;
         let has_shrunk = standby.configured.is_some_and(|it| it.brokers > 1);
