@@ -209,6 +209,8 @@ pub async fn look_after(store: StoreOfBroker) {
                 prepare_lists(&store.blobs).await;
                 return;
             }
+            // The broker has turned out not to be a member, which is no fault of the store.
+            Err(_) if store.owned.check_started().is_err() => {}
             Err(error) => {
                 // Without the name of this attempt, so that the same problem is told once.
                 let error = error.to_string().replace(&nonce, "check");
@@ -271,6 +273,26 @@ mod tests {
         blobs.set_plan(Plan::None);
         looks.await.unwrap();
         assert_eq!(store.health.problem(), None);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_broker_that_waits_for_its_cluster_does_not_blame_the_store() {
+        let memory: BlobRef = Arc::new(MemoryBlobStore::new());
+        let data = tempfile::tempdir().unwrap();
+        let owned = broker(&memory, "orders", data.path(), None).await;
+        let store = StoreOfBroker {
+            blobs: Arc::new(GuardedStore::new(memory, owned.clone())),
+            owned: Arc::clone(&owned),
+            health: Arc::default(),
+        };
+        tokio::spawn(Arc::clone(&owned).run());
+        owned.require(Access::Write).await.unwrap();
+        owned.set_read_only(true);
+        let looks = tokio::spawn(look_after(store.clone()));
+        tokio::time::sleep(PROBE_PAUSE_MAX).await;
+        assert_eq!((store.health.problem(), looks.is_finished()), (None, false));
+        owned.set_read_only(false);
+        looks.await.unwrap();
     }
 
     #[tokio::test(start_paused = true)]

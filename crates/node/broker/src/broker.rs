@@ -643,14 +643,14 @@ fn maintain_store(
     );
     let looking = unless(shutdown::requested(stopped.clone()), async move {
         membership.released().await;
-        look_after(store.clone()).await;
-        join(
-            watch_encryption(store.clone(), allow_unencrypted, || {
-                router.view.feature_level()
-            }),
-            record_layouts(&store, id, configured, || record.layout_to_store()),
-        )
-        .await;
+        let checking = async {
+            look_after(store.clone()).await;
+            let level = || router.view.feature_level();
+            watch_encryption(store.clone(), allow_unencrypted, level).await;
+        };
+        // Backups do not wait for the check, so neither may their layout.
+        let layouts = record_layouts(&store, id, configured, || record.layout_to_store());
+        join(checking, layouts).await;
     });
     let [looking, collecting] = [tokio::spawn(looking), tokio::spawn(collecting)];
     [keeping, reading, monitoring, looking, collecting]

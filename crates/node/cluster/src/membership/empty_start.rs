@@ -21,6 +21,7 @@ use super::report::Request;
 
 /// Pause before a store that cannot be read is asked again.
 const STORE_PAUSE: Duration = Duration::from_secs(2);
+const LAYOUT_PAUSE: Duration = Duration::from_secs(20);
 
 const CHOICE: &str = "Restore the data with 'skep restore cluster', or continue without it with 'skep cluster accept-empty'";
 
@@ -77,9 +78,20 @@ impl Membership {
             let is_known = found.is_ok();
             self.state().finding = found.unwrap_or_else(|it| Finding::Unreadable(it.to_string()));
             if is_known {
-                return self.settle_empty_start();
+                self.settle_empty_start();
+                break;
             }
             sleep(STORE_PAUSE).await;
+        }
+        // The brokers that it waits for may be removed meanwhile.
+        while let Some(store) = self.host.store()
+            && self.lacks_brokers()
+            && self.awaits_decision()
+        {
+            sleep(LAYOUT_PAUSE).await;
+            if let Ok(found @ Finding::Backups(1..)) = inspect(store).await {
+                self.state().finding = found;
+            }
         }
     }
 
