@@ -57,6 +57,9 @@ pub struct LogEvidence {
     /// Whether it is nevertheless known to have all work in the store.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_all_work: bool,
+    /// Each partition of a recovery, with the index after its last remaining entry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub recovered_ends: Option<Vec<(u32, u64)>>,
 }
 
 /// A broker's relation to the backup store.

@@ -54,8 +54,6 @@ struct State {
     led: BTreeSet<u32>,
     /// Those of them that have not been led since a loss was declared.
     led_before_loss: BTreeSet<u32>,
-    /// The ends of the logs that the last recovery has continued.
-    recovered_ends: Option<Vec<(u32, u64)>>,
     key_ceiling: u64,
     has_jumped: bool,
     /// The keys that the log had earlier in this run.
@@ -75,6 +73,19 @@ impl State {
         let evidence = &mut self.evidence;
         evidence.has_all_work = has_all_work && (evidence.has_all_work || !evidence.has_diverged);
         std::mem::replace(&mut evidence.has_diverged, true)
+    }
+
+    /// The lowest end counts: a repeated recovery may see work from after the first one, which the
+    /// store cannot have.
+    fn add_recovered_ends(&mut self, ends: &[(u32, u64)]) {
+        let evidence = &mut self.evidence;
+        let all = evidence.recovered_ends.get_or_insert_default();
+        if !evidence.has_diverged {
+            all.clear();
+        }
+        all.extend(ends);
+        all.sort_unstable();
+        all.dedup_by_key(|(partition, _)| *partition);
     }
 
     /// Notes whether the beginning of an epoch contradicts the store.
@@ -114,7 +125,6 @@ impl Continuity {
                 has_run_with_store: false,
                 led: BTreeSet::new(),
                 led_before_loss: BTreeSet::new(),
-                recovered_ends: None,
                 key_ceiling: 0,
                 has_jumped: false,
                 former_logs: Vec::new(),
@@ -190,22 +200,8 @@ impl Continuity {
         self.changed.notify_one();
     }
 
-    pub(super) fn set_recovered_ends(&self, ends: Vec<(u32, u64)>) {
-        let mut state = self.state();
-        // A repeated recovery may see work from after the first one, which the store cannot have.
-        let mut all = state
-            .recovered_ends
-            .take()
-            .filter(|_| state.evidence.has_diverged)
-            .unwrap_or_default();
-        all.extend(ends);
-        all.sort_unstable();
-        all.dedup_by_key(|(partition, _)| *partition);
-        state.recovered_ends = Some(all);
-    }
-
-    pub(super) fn recovered_ends(&self) -> Option<Vec<(u32, u64)>> {
-        self.state().recovered_ends.clone()
+    pub(super) fn set_recovered_ends(&self, ends: &[(u32, u64)]) {
+        self.change(|state| state.add_recovered_ends(ends));
     }
 
     /// The floor that the store must know, which covers the keys that leaders have skipped.
@@ -337,6 +333,9 @@ impl Continuity {
         self.change(|state| {
             if other.log == state.evidence.log {
                 if other.has_diverged {
+                    if let Some(ends) = &other.recovered_ends {
+                        state.add_recovered_ends(ends);
+                    }
                     state.diverge(other.has_all_work);
                 }
                 for epoch in &other.epochs {
@@ -357,7 +356,7 @@ impl Continuity {
                 state.evidence.ends.retain(|(_, end)| *end > 0);
                 state.former_logs.retain(|one| one != log);
                 state.former_logs.push(former);
-                (state.tips, state.recovered_ends) = (None, None);
+                (state.tips, state.evidence.recovered_ends) = (None, None);
             }
             let timelines = &mut state.activation.timelines;
             timelines.entry(log.to_owned()).or_insert(timeline);

@@ -239,7 +239,7 @@ impl OwnedStore {
         self.is_read_only.store(is_read_only, Ordering::Release);
     }
 
-    fn check_started(&self) -> Result<(), BlobError> {
+    pub(super) fn check_started(&self) -> Result<(), BlobError> {
         let text = "this broker changes nothing before its partitions start; its health says why they wait";
         match self.is_read_only.load(Ordering::Acquire) {
             true => Err(self.error(text)),
@@ -272,19 +272,18 @@ impl OwnedStore {
     /// Notes the index after the last entry of each partition that is being recovered. Returns
     /// whether the store is known to have no later one.
     pub async fn recover_at(&self, ends: Vec<(u32, u64)>) -> bool {
-        self.continuity.set_recovered_ends(ends);
+        self.continuity.set_recovered_ends(&ends);
         matches!(
             timeout(LOSS_TIMEOUT, self.has_recovered_all()).await,
             Ok(Ok(true))
         )
     }
 
-    /// A broker that has started since the recovery cannot tell, and assumes a loss.
     async fn has_recovered_all(&self) -> Result<bool, BackupError> {
-        let Some(ends) = self.continuity.recovered_ends() else {
+        let evidence = self.continuity.evidence();
+        let (log, Some(ends)) = (evidence.log, evidence.recovered_ends) else {
             return Ok(false);
         };
-        let log = self.continuity.evidence().log;
         let tips = Tips::read(&*self.store, &log, &ends, now_ms()).await?;
         Ok(tips.marks.iter().all(|tip| {
             ends.iter()

@@ -383,3 +383,19 @@ async fn work_that_is_archived_during_a_recovery_opens_a_fork() {
     assert_ne!(owner.settle(State::Owner).await.unwrap(), key);
     assert_eq!(owner.brokers[0].fork(), Some(1));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_restart_during_a_recovery_does_not_change_its_result() {
+    for (archives, fork) in [(true, Some(1)), (false, None)] {
+        let (store, volumes, owner, key) = original(Plan::None).await;
+        assert!(owner.recover_at(20).await);
+        if archives {
+            owner.archive(&key).await.unwrap();
+        }
+        owner.brokers[1].continuity.branch(true);
+        drop(owner);
+        let owner = Cluster::start(&store, &volumes, Plan::None).await;
+        assert_ne!(owner.settle(State::Owner).await.unwrap(), key);
+        assert_eq!(owner.brokers[0].fork(), fork);
+    }
+}
