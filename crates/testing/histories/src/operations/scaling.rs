@@ -495,17 +495,21 @@ impl World {
     fn back_up_meanwhile(&mut self) -> Check {
         let (id, before) = (self.next_backup_id()?, self.primary.orders.clone());
         let path = "/actuator/backupRuntime";
-        let taken = self
-            .primary
-            .admin()
-            .post(path, &json!({"backupId": id}))
-            .and_then(|_| {
-                eventually(|| {
-                    let backup: Value = self.primary.admin().get(&format!("{path}/{id}"))?;
-                    ensure!(backup["state"] == "COMPLETED", "protected", "{backup}");
-                    Ok(())
-                })
-            });
+        let body = json!({"backupId": id});
+        let post = || self.primary.admin().request("POST", path, &body);
+        let response = match self.incident.has_injection {
+            true => post(),
+            // A broker that has just been removed closes its ports, and starts again as a spare.
+            false => eventually(post),
+        };
+        let taken = response.and_then(|response| {
+            ensure!(response.status < 300, "operation", "{response:?}");
+            eventually(|| {
+                let backup: Value = self.primary.admin().get(&format!("{path}/{id}"))?;
+                ensure!(backup["state"] == "COMPLETED", "protected", "{backup}");
+                Ok(())
+            })
+        });
         if taken.is_err() && self.incident.has_injection {
             return Ok(());
         }
