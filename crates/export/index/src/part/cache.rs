@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rustc_hash::FxHashMap;
 
+use super::pages::Entries;
 use super::tallies::Tallies;
 use super::{Numbers, TextBlock};
 
@@ -20,6 +21,8 @@ pub enum Cached {
     Bytes(Arc<Vec<u8>>),
     /// Which rows there are.
     Tallies(Arc<Tallies>),
+    /// Where some blocks of texts are.
+    Page(Arc<Entries>),
 }
 
 impl Cached {
@@ -29,6 +32,7 @@ impl Cached {
             Cached::Texts(texts) => texts.bytes(),
             Cached::Bytes(bytes) => bytes.len(),
             Cached::Tallies(tallies) => tallies.bytes(),
+            Cached::Page(entries) => entries.bytes(),
         }
     }
 }
@@ -50,8 +54,26 @@ struct State {
 pub struct Cache {
     bytes_max: usize,
     state: Mutex<State>,
+    /// Pages have their own space, since each read of a text needs one, and a scan would evict them.
+    pages: Mutex<State>,
     /// Blocks that were read from files.
     read: AtomicU64,
+}
+
+/// Pages get an eighth as much as blocks, and at least this.
+const PAGES_BYTES_MIN: usize = 256 << 10;
+
+fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
+    // A panic under the lock leaves at most a wrong sum.
+    state.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl State {
+    fn get(&mut self, place: Place) -> Option<Cached> {
+        let (block, is_used) = self.blocks.get_mut(&place)?;
+        *is_used = true;
+        Some(block.clone())
+    }
 }
 
 impl Cache {
@@ -60,47 +82,51 @@ impl Cache {
         Cache {
             bytes_max,
             state: Mutex::default(),
+            pages: Mutex::default(),
             read: AtomicU64::new(0),
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
-        // A panic under the lock leaves at most a wrong sum.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Bytes of the blocks.
     pub fn bytes(&self) -> usize {
-        self.lock().bytes
+        lock(&self.state).bytes + lock(&self.pages).bytes
     }
 
-    /// Number of blocks that were read from files since the start.
+    /// Number of blocks that were read from files since the start, without pages of directories.
     pub fn read(&self) -> u64 {
         self.read.load(Ordering::Relaxed)
     }
 
     /// The block at this place.
     pub fn get(&self, place: Place) -> Option<Cached> {
-        let mut state = self.lock();
-        let (block, is_used) = state.blocks.get_mut(&place)?;
-        *is_used = true;
-        Some(block.clone())
+        lock(&self.state).get(place)
+    }
+
+    /// The page at this place.
+    pub fn page(&self, place: Place) -> Option<Cached> {
+        lock(&self.pages).get(place)
     }
 
     /// Keeps a block that was read, and drops others if there is no room.
     pub fn insert(&self, place: Place, block: &Cached) {
-        self.read.fetch_add(1, Ordering::Relaxed);
         let bytes = block.bytes();
-        if bytes > self.bytes_max / 8 {
+        let (state, bytes_max) = match block {
+            Cached::Page(_) => (&self.pages, PAGES_BYTES_MIN.max(self.bytes_max / 8)),
+            _ => {
+                self.read.fetch_add(1, Ordering::Relaxed);
+                (&self.state, self.bytes_max)
+            }
+        };
+        if bytes > bytes_max / 8 {
             return;
         }
-        let mut state = self.lock();
+        let mut state = lock(state);
         if state.blocks.insert(place, (block.clone(), false)).is_some() {
             return;
         }
         state.bytes += bytes;
         state.queue.push_back(place);
-        while state.bytes > self.bytes_max {
+        while state.bytes > bytes_max {
             let Some(oldest) = state.queue.pop_front() else {
                 return;
             };

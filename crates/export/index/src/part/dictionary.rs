@@ -9,15 +9,42 @@ use skep_query::{Column, Entity};
 
 use super::cache::Cached;
 use super::layout::{Block, START_BYTES};
+use super::pages::{PAGE_BLOCKS, Page};
 use super::reader::Part;
 use super::texts::TextBlock;
 use crate::IndexError;
 
+/// An index whose predecessor passes a test, and which itself does not. Unlike `partition_point`, it
+/// allows several such indexes: hints end at a character boundary, so they are not quite in order.
+fn boundary<T>(items: &[T], passes: impl Fn(&T) -> bool) -> usize {
+    let (mut low, mut high) = (0, items.len());
+    while low < high {
+        let middle = low.midpoint(high);
+        match passes(&items[middle]) {
+            true => low = middle + 1,
+            false => high = middle,
+        }
+    }
+    low
+}
+
 impl Part {
+    fn pages(&self, entity: Entity, column: Column) -> &[Page] {
+        self.column(entity, column).map_or(&[], |it| &it.pages)
+    }
+
+    /// Estimates the size of a text in the file, without a read.
+    pub fn text_bytes(&self, entity: Entity, column: Column, number: i64) -> u64 {
+        let pages = self.pages(entity, column);
+        let page = pages.get(pages.partition_point(|page| page.last < number));
+        page.filter(|_| number >= 0)
+            .map_or(0, |page| page.text_bytes(number))
+    }
+
     /// Blocks of the dictionary of a column.
     pub fn text_blocks(&self, entity: Entity, column: Column) -> usize {
-        let column = self.column(entity, column);
-        column.map_or(0, |column| column.texts.len())
+        let pages = self.pages(entity, column).split_last();
+        pages.map_or(0, |(last, full)| full.len() * PAGE_BLOCKS + last.blocks)
     }
 
     /// Number of texts in the dictionary of a column.
@@ -31,9 +58,10 @@ impl Part {
         entity: Entity,
         column: Column,
         index: usize,
-    ) -> Result<&Block, IndexError> {
-        let column = self.column(entity, column);
-        let block = column.and_then(|column| column.texts.get(index));
+    ) -> Result<Block, IndexError> {
+        let page = self.pages(entity, column).get(index / PAGE_BLOCKS);
+        let entries = page.map(|page| self.entries(page)).transpose()?;
+        let block = entries.and_then(|it| it.blocks.get(index % PAGE_BLOCKS).copied());
         block.ok_or_else(|| self.broken()("a text is missing"))
     }
 
@@ -62,7 +90,7 @@ impl Part {
         index: usize,
     ) -> Result<(i64, Arc<TextBlock>), IndexError> {
         let block = self.text_block(entity, column, index)?;
-        let texts = TextBlock::read(&self.read(block)?).map_err(self.broken())?;
+        let texts = TextBlock::read(&self.read(&block)?).map_err(self.broken())?;
         if texts.len() as i64 != block.summary.max - block.summary.min + 1 {
             return Err(self.broken()("a block of texts has another length"));
         }
@@ -70,10 +98,19 @@ impl Part {
     }
 
     /// The block of a column's dictionary that has the text with this number, or the end.
-    pub fn text_block_of(&self, entity: Entity, column: Column, number: i64) -> usize {
-        let column = self.column(entity, column);
-        let blocks = column.map_or(&[][..], |column| &column.texts);
-        blocks.partition_point(|block| block.summary.max < number)
+    pub fn text_block_of(
+        &self,
+        entity: Entity,
+        column: Column,
+        number: i64,
+    ) -> Result<usize, IndexError> {
+        let pages = self.pages(entity, column);
+        let index = pages.partition_point(|page| page.last < number);
+        let Some(page) = pages.get(index) else {
+            return Ok(self.text_blocks(entity, column));
+        };
+        let blocks = &self.entries(page)?.blocks;
+        Ok(index * PAGE_BLOCKS + blocks.partition_point(|block| block.summary.max < number))
     }
 
     /// Calls `read` with the text that has this number in the dictionary of a column.
@@ -84,7 +121,7 @@ impl Part {
         number: i64,
         read: impl FnOnce(&str) -> T,
     ) -> Result<T, IndexError> {
-        let index = self.text_block_of(entity, column, number);
+        let index = self.text_block_of(entity, column, number)?;
         let (first, texts) = self.texts(entity, column, index)?;
         let index = usize::try_from(number.wrapping_sub(first));
         match index.ok().filter(|index| *index < texts.len()) {
@@ -101,7 +138,7 @@ impl Part {
         column: Column,
         text: &str,
     ) -> Result<(i64, bool), IndexError> {
-        let (mut low, mut high) = self.text_blocks_around(entity, column, text);
+        let (mut low, mut high) = self.text_blocks_around(entity, column, text)?;
         let mut before = 0;
         while low < high {
             let middle = low.midpoint(high);
@@ -128,7 +165,7 @@ impl Part {
         text: &str,
         read: &mut BTreeMap<usize, Arc<TextBlock>>,
     ) -> Result<Option<usize>, IndexError> {
-        let (mut low, mut high) = self.text_blocks_around(entity, column, text);
+        let (mut low, mut high) = self.text_blocks_around(entity, column, text)?;
         while low + 1 < high {
             // Nearby texts are often in a block that is known, and otherwise close to one.
             let known = read.range(low + 1..high).next().map(|(block, _)| *block);
@@ -148,26 +185,52 @@ impl Part {
 
     /// The blocks between which `text` would be: from the last one that begins before it for sure,
     /// to the first one that begins behind it.
-    fn text_blocks_around(&self, entity: Entity, column: Column, text: &str) -> (usize, usize) {
-        let Some(of_column) = self.column(entity, column) else {
-            return (0, 0);
-        };
-        let hints = &of_column.hints;
-        if hints.is_empty() {
-            return (0, of_column.texts.len());
+    fn text_blocks_around(
+        &self,
+        entity: Entity,
+        column: Column,
+        text: &str,
+    ) -> Result<(usize, usize), IndexError> {
+        let pages = self.pages(entity, column);
+        if pages.first().is_none_or(|page| page.start.is_none()) {
+            return Ok((0, self.text_blocks(entity, column)));
         }
-        let high = hints.partition_point(|hint| hint.start.as_str() <= text);
+        let high = self.find_start(pages, |start| start <= text)?;
         // Of a long text, the directory has the start only.
         let is_unsure = |start: &str| start.len() + 3 >= START_BYTES && text.starts_with(start);
-        let before = hints[..high].iter();
-        let low = before.rev().position(|hint| !is_unsure(&hint.start));
-        (high - low.map_or(high, |back| back + 1), high)
+        let before = self.find_start(pages, |start| start <= text && !is_unsure(start))?;
+        Ok((before.saturating_sub(1), high))
     }
 
-    /// Whether all texts of a block are shorter than this.
+    /// A [`boundary`] among the starts of a dictionary's blocks.
+    fn find_start(
+        &self,
+        pages: &[Page],
+        passes: impl Fn(&str) -> bool,
+    ) -> Result<usize, IndexError> {
+        let passed = boundary(pages, |page| page.start.as_deref().is_some_and(&passes));
+        let Some(last) = passed.checked_sub(1) else {
+            return Ok(0);
+        };
+        let hints = &self.entries(&pages[last])?.hints;
+        Ok(last * PAGE_BLOCKS + boundary(hints, |hint| passes(&hint.start)))
+    }
+
+    /// Whether all texts of a block are known to be shorter than this.
     pub fn is_shorter(&self, entity: Entity, column: Column, block: usize, bytes: usize) -> bool {
-        let column = self.column(entity, column);
-        let hint = column.and_then(|column| column.hints.get(block));
-        hint.is_some_and(|hint| (hint.longest as usize) < bytes)
+        let page = self.pages(entity, column).get(block / PAGE_BLOCKS);
+        let Some((page, (least, greatest))) = page.and_then(|it| Some((it, it.longest?))) else {
+            return false;
+        };
+        let is_short = |longest: u32| (longest as usize) < bytes;
+        if is_short(least) == is_short(greatest) {
+            return is_short(least);
+        }
+        // After an error the caller reads the block, and meets it again.
+        self.entries(page).is_ok_and(|it| {
+            it.hints
+                .get(block % PAGE_BLOCKS)
+                .is_some_and(|hint| is_short(hint.longest))
+        })
     }
 }

@@ -57,6 +57,10 @@ pub struct ColumnLayout {
     pub hints: Vec<Hint>,
     /// Which blocks of the dictionary have which grams.
     pub grams: Vec<Block>,
+    /// Where the first item of `texts` is in the file from which this was read.
+    pub texts_offset: u64,
+    /// The same for `hints`.
+    pub hints_offset: u64,
 }
 
 /// What is known about a block of texts without reading it.
@@ -86,8 +90,22 @@ pub struct TableLayout {
 
 const BLOCK_BYTES: usize = 38;
 
+impl Hint {
+    pub(super) fn put(&self, out: &mut Vec<u8>) {
+        put_text(out, &self.start);
+        out.extend_from_slice(&self.longest.to_le_bytes());
+    }
+
+    pub(super) fn read(bytes: &mut Bytes<'_>) -> Result<Hint, Broken> {
+        Ok(Hint {
+            start: bytes.text()?.to_owned(),
+            longest: bytes.u32()?,
+        })
+    }
+}
+
 impl Block {
-    fn put(&self, out: &mut Vec<u8>) {
+    pub(super) fn put(&self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.offset.to_le_bytes());
         out.extend_from_slice(&self.stored.to_le_bytes());
         out.extend_from_slice(&self.length.to_le_bytes());
@@ -98,7 +116,7 @@ impl Block {
         out.extend_from_slice(&self.summary.max.to_le_bytes());
     }
 
-    fn read(bytes: &mut Bytes<'_>) -> Result<Block, Broken> {
+    pub(super) fn read(bytes: &mut Bytes<'_>) -> Result<Block, Broken> {
         Ok(Block {
             offset: bytes.u64()?,
             stored: bytes.u32()?,
@@ -152,33 +170,42 @@ impl ColumnLayout {
         }
         put_length(out, self.hints.len());
         for hint in &self.hints {
-            put_text(out, &hint.start);
-            out.extend_from_slice(&hint.longest.to_le_bytes());
+            hint.put(out);
         }
         put_blocks(&self.grams, out);
     }
 
-    fn read(bytes: &mut Bytes<'_>, version: u32) -> Result<ColumnLayout, Broken> {
+    /// Its bytes in the file, with those in the directory.
+    pub fn bytes(&self) -> u64 {
+        let mut directory = Vec::new();
+        self.put(&mut directory);
+        let places = self.places.iter().flat_map(|(keys, blocks)| [keys, blocks]);
+        let blocks = [&self.numbers, &self.texts, &self.grams]
+            .into_iter()
+            .flatten()
+            .chain(places);
+        directory.len() as u64 + blocks.map(|it| u64::from(it.stored)).sum::<u64>()
+    }
+
+    fn read(bytes: &mut Bytes<'_>, version: u32, end: u64) -> Result<ColumnLayout, Broken> {
+        let after_length = |bytes: &Bytes<'_>| end - bytes.0.len() as u64 + 4;
         let mut column = ColumnLayout {
             name: bytes.text()?.to_owned(),
             is_text: bytes.u8()? != 0,
             names: bytes.list(4, |bytes| bytes.text().map(str::to_owned))?,
             numbers: bytes.list(BLOCK_BYTES, Block::read)?,
+            texts_offset: after_length(bytes),
             texts: bytes.list(BLOCK_BYTES, Block::read)?,
             placed: bytes.u32()?,
             places: bytes.list(2 * BLOCK_BYTES, |bytes| {
                 Ok((Block::read(bytes)?, Block::read(bytes)?))
             })?,
+            hints_offset: after_length(bytes),
             hints: Vec::new(),
             grams: Vec::new(),
         };
         if version > 1 {
-            column.hints = bytes.list(8, |bytes| {
-                Ok(Hint {
-                    start: bytes.text()?.to_owned(),
-                    longest: bytes.u32()?,
-                })
-            })?;
+            column.hints = bytes.list(8, Hint::read)?;
             column.grams = bytes.list(BLOCK_BYTES, Block::read)?;
         }
         Ok(column)
@@ -199,14 +226,14 @@ pub fn put_directory(tables: &[TableLayout], out: &mut Vec<u8>) {
     }
 }
 
-/// Reads a directory, and checks that every column has a value for every row.
-pub fn read_directory(bytes: &[u8], version: u32) -> Result<Vec<TableLayout>, Broken> {
+/// Reads a directory that ends at an offset, and checks that every column has a value for every row.
+pub fn read_directory(bytes: &[u8], version: u32, end: u64) -> Result<Vec<TableLayout>, Broken> {
     let mut bytes = Bytes(bytes);
     let tables = bytes.list(12, |bytes| {
         let mut table = TableLayout {
             name: bytes.text()?.to_owned(),
             rows: bytes.u32()?,
-            columns: bytes.list(25, |bytes| ColumnLayout::read(bytes, version))?,
+            columns: bytes.list(25, |bytes| ColumnLayout::read(bytes, version, end))?,
             tallies: None,
         };
         if version > 1 {

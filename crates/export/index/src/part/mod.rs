@@ -6,6 +6,7 @@ mod dictionary;
 mod grams;
 mod layout;
 mod numbers;
+mod pages;
 mod places;
 mod reader;
 mod tallies;

@@ -9,10 +9,11 @@ use skep_query::{Column, Entity, Field, Kind, enums};
 
 use super::cache::{Cache, Cached};
 use super::layout::{
-    BLOCK_ROWS, Block, ColumnLayout, FOOTER_BYTES, HEADER_BYTES, Hint, MAGIC, TableLayout, VERSION,
+    BLOCK_ROWS, Block, ColumnLayout, FOOTER_BYTES, HEADER_BYTES, MAGIC, TableLayout, VERSION,
     read_block, read_directory,
 };
 use super::numbers::{self, Numbers, Summary};
+use super::pages::Page;
 use super::tallies::Tallies;
 use crate::IndexError;
 use crate::bytes::{Broken, Bytes};
@@ -36,21 +37,24 @@ pub struct Part {
 pub struct PartTable {
     /// Number of rows.
     pub rows: usize,
+    /// Their bytes in the file.
+    pub bytes: u64,
+    /// Bytes of memory that say where they are.
+    memory_bytes: usize,
     /// By column of this program; `None` if rows of the file have no such values.
     columns: Vec<Option<PartColumn>>,
     tallies: Option<Block>,
 }
 
-/// A column of this program in the file. All lists are those of its [`ColumnLayout`].
+/// A column of this program in the file. Its blocks are those of its [`ColumnLayout`].
 #[derive(Debug)]
 pub(super) struct PartColumn {
     /// Its number in the file.
     number: u32,
     numbers: Vec<Block>,
-    pub(super) texts: Vec<Block>,
+    pub(super) pages: Vec<Page>,
     pub(super) places: Vec<(Block, Block)>,
     pub(super) placed: usize,
-    pub(super) hints: Vec<Hint>,
     pub(super) grams: Vec<Block>,
     renumbered: Option<Renumbered>,
 }
@@ -100,8 +104,8 @@ impl PartTable {
     pub fn texts(&self, column: Column) -> i64 {
         let last = self.columns[column.index()]
             .as_ref()
-            .and_then(|column| column.texts.last());
-        last.map_or(0, |last| last.summary.max + 1)
+            .and_then(|column| column.pages.last());
+        last.map_or(0, |page| page.last + 1)
     }
 }
 
@@ -138,6 +142,15 @@ impl Part {
     /// The rows of an entity, if there are any.
     pub fn table(&self, entity: Entity) -> Option<&PartTable> {
         self.tables[entity as usize].as_ref()
+    }
+
+    /// Bytes of memory that it takes while it is open.
+    pub fn memory_bytes(&self) -> u64 {
+        self.tables
+            .iter()
+            .flatten()
+            .map(|it| it.memory_bytes as u64)
+            .sum()
     }
 
     /// The error that something is wrong with the file.
@@ -264,6 +277,13 @@ impl Part {
 }
 
 impl PartColumn {
+    fn memory_bytes(&self) -> usize {
+        let blocks = self.numbers.len() + 2 * self.places.len() + self.grams.len();
+        size_of::<PartColumn>()
+            + blocks * size_of::<Block>()
+            + self.pages.iter().map(Page::bytes).sum::<usize>()
+    }
+
     fn decode(&self, bytes: Vec<u8>, index: usize, rows: usize) -> Result<Numbers, Broken> {
         let block = &self.numbers[index];
         let Some(renumbered) = &self.renumbered else {
@@ -319,7 +339,11 @@ fn directory(file: &File, bytes: u64) -> std::io::Result<Result<Vec<TableLayout>
     if crc32c::crc32c(&directory) != checksum {
         return Ok(Err("its directory has another checksum"));
     }
-    Ok(read_directory(&directory, version))
+    Ok(read_directory(
+        &directory,
+        version,
+        bytes - FOOTER_BYTES as u64,
+    ))
 }
 
 /// Checks the header and the footer; version of the file, length and checksum of the directory.
@@ -348,6 +372,7 @@ fn ends(header: &[u8], footer: &[u8], bytes: u64) -> Result<(u32, u64, u32), Bro
 
 /// Finds the columns of this program in a file, which may be of another version.
 fn of_program(entity: Entity, mut table: TableLayout) -> Result<PartTable, Broken> {
+    let bytes = table.columns.iter().map(ColumnLayout::bytes).sum();
     let fields = entity.schema().fields.iter();
     let columns = fields.map(|field| {
         let mut in_file = table.columns.iter_mut().zip(0..);
@@ -364,6 +389,8 @@ fn of_program(entity: Entity, mut table: TableLayout) -> Result<PartTable, Broke
     }
     Ok(PartTable {
         rows: table.rows as usize,
+        bytes,
+        memory_bytes: columns.iter().flatten().map(PartColumn::memory_bytes).sum(),
         columns,
         tallies: table.tallies,
     })
@@ -386,13 +413,13 @@ fn column(field: &Field, mut layout: ColumnLayout, number: u32) -> Result<PartCo
         }
         renumbered = Some(renumber);
     }
+    layout.numbers.shrink_to_fit();
     Ok(PartColumn {
         number,
+        pages: Page::all(&layout),
         numbers: layout.numbers,
-        texts: layout.texts,
         places: layout.places,
         placed: layout.placed as usize,
-        hints: layout.hints,
         grams: layout.grams,
         renumbered,
     })

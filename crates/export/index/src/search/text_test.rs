@@ -160,8 +160,8 @@ impl TextTest {
                     ranges.push_range(first, end - 1);
                     return Ok(Some(ranges));
                 }
-                blocks = part.text_block_of(entity, column, first)
-                    ..part.text_block_of(entity, column, end - 1) + 1;
+                blocks = part.text_block_of(entity, column, first)?
+                    ..part.text_block_of(entity, column, end - 1)? + 1;
             }
             _ => {}
         }
