@@ -265,7 +265,7 @@ zeebe:
       retention:
         # How long ended process instances can be found.
         minimumAge: 30d
-        # Size of the index, such as 50GB, above which the oldest ended process instances are removed earlier. If not given: 10GB, or a tenth of a smaller disk.
+        # Size of the index, such as 50GB, above which the oldest ended process instances are removed earlier. If not given, the free disk space decides.
         maximumSize:
         # Processes whose ended instances are removed earlier, such as order=7d,order:withoutIncident=1h,*:withoutIncident=1d.
         rules:

@@ -97,6 +97,8 @@ answers! {
         log_bytes: Option<u64>,
         /// Size of its indexes.
         index_bytes: Option<u64>,
+        /// When the oldest root instance in them ended.
+        history_since: Option<String>,
         /// What is wrong with it.
         conditions: Vec<BrokerCondition>,
         /// Why numbers are missing, if the broker did not tell them.
@@ -333,6 +335,7 @@ fn numbers(broker: &BrokerInfo, told: Told, committed: &BTreeMap<u32, i64>) -> B
         data_bytes: report.data_bytes,
         log_bytes: Some(report.log_bytes),
         index_bytes: report.index_bytes,
+        history_since: report.history_since_ms.map(shown_instant),
         conditions: Vec::from_iter(report.conditions.into_iter().map(|it| BrokerCondition {
             code: it.code,
             severity: it.severity.name(),
@@ -385,6 +388,7 @@ fn missing(node_id: u32) -> BrokerNumbers {
         data_bytes: None,
         log_bytes: None,
         index_bytes: None,
+        history_since: None,
         conditions: Vec::new(),
         problem: Some("This gateway is not connected to the broker".to_owned()),
         partitions: Vec::new(),

@@ -89,6 +89,7 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
     let current = recorded.history.current();
     let is_own = current.is_some_and(|current| Some(&current.log) == present.log.as_ref());
     let mut status = RecoveryStatus {
+        lacks_index: coverage.is_some_and(|it| lacks_index(recorded, it)),
         continuous: present.archives.is_some(),
         restorable: coverage.is_some(),
         timeline: current.filter(|_| is_own).map(|current| current.number),
@@ -205,6 +206,14 @@ fn interruption(coverage: &Coverage, archives: &[Option<ArchiveProgress>]) -> Op
             is_missing
                 .then(|| format!("the log archive of partition {partition} lacks entry {reached}"))
         })
+}
+
+fn lacks_index(recorded: &Recorded, coverage: &Coverage) -> bool {
+    let base = recorded
+        .backups
+        .iter()
+        .find(|it| it.backup_id == coverage.base);
+    base.is_some_and(|it| it.details.iter().any(|one| one.index_bytes.is_none()))
 }
 
 fn failed_backup(recorded: &Recorded) -> Option<String> {

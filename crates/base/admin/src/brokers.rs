@@ -20,6 +20,9 @@ pub struct BrokerReport {
     pub log_bytes: u64,
     /// Bytes of the indexes; `None` if there are none.
     pub index_bytes: Option<u64>,
+    /// When the oldest root instance in them ended, in epoch milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub history_since_ms: Option<i64>,
     /// EXPORTING, PAUSED or SOFT_PAUSED; earlier releases do not report it.
     pub exporting: Option<String>,
     /// Its exporters, with the partitions that it leads.

@@ -96,6 +96,12 @@ kinds! {
         "Check the index's disk and the broker's log, or add CPUs.";
     IndexFailing, "INDEX_FAILING", Warning,
         "Check the index's volume and its free space. It tries again by itself; searches lack new work meanwhile.";
+    HistoryShort, "HISTORY_SHORT", Warning,
+        "Provide that, or lower zeebe.broker.index.retention.minimumAge. The PostgreSQL and OpenSearch exporters can keep a longer history.";
+    HistoryTruncated, "HISTORY_TRUNCATED", Notice,
+        "Check that instance for a loop. Its execution and its current variables are not affected.";
+    HistoryNotBackedUp, "HISTORY_NOT_BACKED_UP", Notice,
+        "Take another backup. The log of the partition's leader has the reason; a large index may need a higher zeebe.broker.data.backup.uploadTimeout.";
     ArchiveBehind, "ARCHIVE_BEHIND", Warning,
         "Check the backup store's latency and bandwidth, or offer less new work.";
     ChannelBehind, "CHANNEL_BEHIND", Warning,

@@ -27,6 +27,9 @@ pub struct RecoveryStatus {
     /// Whether new work cannot reach the store. Only the assessing broker knows it.
     #[serde(skip)]
     pub has_stopped: bool,
+    /// Whether a partition has no index in the base backup. Only the assessing broker knows it.
+    #[serde(skip)]
+    pub lacks_index: bool,
 }
 
 /// The state of a partition's log archive at its leader.

@@ -372,7 +372,7 @@ const AFTER_BACKUPS: &[Property] = &[
     key(
         "zeebe.broker.index.retention.maximumSize",
         "",
-        "Size of the index, such as 50GB, above which the oldest ended process instances are removed earlier. If not given: 10GB, or a tenth of a smaller disk.",
+        "Size of the index, such as 50GB, above which the oldest ended process instances are removed earlier. If not given, the free disk space decides.",
     ),
     list(key(
         "zeebe.broker.index.retention.rules",

@@ -51,6 +51,11 @@ impl Budget {
         self.part(16)
     }
 
+    /// The directories of all indexes' files, which grow with the history.
+    pub const fn index_directories(self) -> usize {
+        self.part(8)
+    }
+
     /// Source text of all partitions' compiled processes; decisions get as much again.
     pub const fn models(self) -> usize {
         self.part(32)

@@ -44,7 +44,7 @@ pub struct Worker {
     replicas: Replicas,
     exporter: Box<dyn Exporter>,
     needs: Needs,
-    counts_records: bool,
+    is_local: bool,
     /// The place and the mark of the checkpoint.
     saved: Saved,
     /// Progress of the records passed to the exporter.
@@ -81,7 +81,7 @@ impl Worker {
     ) -> Result<Worker, ExportError> {
         let opened = CheckpointFile::open_position(&source.position);
         let mut worker = Worker::with(source, opened, exporter, Filter::default(), flush_interval)?;
-        worker.counts_records = false;
+        worker.is_local = true;
         Ok(worker)
     }
 
@@ -120,7 +120,7 @@ impl Worker {
             log,
             replicas: Replicas::default(),
             needs: Needs::new(&filter, &*exporter),
-            counts_records: true,
+            is_local: false,
             exporter,
             saved,
             current,
@@ -345,7 +345,7 @@ impl Worker {
         after: Position,
     ) -> Result<Position, ExportError> {
         let unreadable = |source| ExportError::Entry { index, source };
-        let behind = self.counts_records.then(|| time_since(header.time));
+        let behind = (!self.is_local).then(|| time_since(header.time));
         let need = |record_type, intent| self.needs.of(record_type, intent);
         // A position that the sink's contents have lowered has no time, and may be within a batch.
         let lowered = self
@@ -358,7 +358,7 @@ impl Worker {
         while let Some((intent, record)) = records.next(need).map_err(unreadable)? {
             position = position.next();
             is_new |= lowered.is_some() && position > after;
-            if self.counts_records && is_new {
+            if !self.is_local && is_new {
                 self.status.count(intent.value_type(), record.and(behind));
             }
             let Some(record) = record.filter(|_| is_new && position > after) else {
@@ -390,6 +390,15 @@ impl Worker {
         let is_due = self.past.is_dirty || done != self.current && self.past.ahead.is_none();
         if is_due {
             return Some(self.flush_interval.saturating_sub(since));
+        }
+        if self.is_local {
+            // The index expires rows without any record, and only a flush deletes their files.
+            let since = self.flushed_at.map_or(Duration::MAX, |at| at.elapsed());
+            return Some(
+                self.flush_interval
+                    .max(crate::limits::SINK_CHECK)
+                    .saturating_sub(since),
+            );
         }
         // Only a flush notices that a sink was restored or emptied. It is also the heartbeat.
         let checks = self.past.sink.is_some() && self.past.ahead.is_none()

@@ -10,7 +10,7 @@ use skep_query::{Answer, Question};
 use crate::export::{Changes, Epochs};
 use crate::limits::SEARCHES;
 use crate::storage::Shared;
-use crate::{IndexError, search};
+use crate::{IndexError, Usage, search};
 
 /// Answers questions about a partition. Copies answer from the same rows.
 #[derive(Debug, Clone)]
@@ -28,7 +28,7 @@ pub struct Statistics {
     pub dead_rows: u64,
     /// Bytes of the files.
     pub disk_bytes: u64,
-    /// Bytes of memory for rows and decoded blocks.
+    /// Bytes of memory for rows, the directories of parts, and decoded blocks.
     pub memory_bytes: u64,
     /// Number of parts.
     pub parts: u64,
@@ -91,6 +91,11 @@ impl Index {
         self.shared.flush_awaited.hurry()
     }
 
+    /// What retention has found in its last round.
+    pub fn usage(&self) -> Usage {
+        self.shared.lock().usage
+    }
+
     /// Numbers for metrics.
     pub fn statistics(&self) -> Statistics {
         let state = self.shared.lock();
@@ -107,6 +112,7 @@ impl Index {
             statistics.rows += rows - dead;
             statistics.dead_rows += dead;
             statistics.disk_bytes += live.part.bytes;
+            statistics.memory_bytes += live.part.memory_bytes();
         }
         drop(state);
         statistics.memory_bytes += self.shared.cache.bytes() as u64;

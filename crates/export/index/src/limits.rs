@@ -17,8 +17,29 @@ pub const CACHE_BYTES: usize = 32 << 20;
 /// Time for which ended instances are kept.
 pub const AGE: Duration = Duration::from_hours(24 * 30);
 
-/// Bytes of files, above which the instances that ended first go.
+/// Bytes that a broker's indexes may take however full the disk is, if that is at most a tenth of it.
 pub const DISK_BYTES: u64 = 10 << 30;
+
+/// The most that history leaves free for the log, compactions and merges; a tenth of a smaller disk.
+pub const HEADROOM_BYTES: u64 = 20 << 30;
+
+/// One in so many bytes of a full index may be dead: fewer would cost too many merges.
+pub const DEAD_SHARE: u64 = 10;
+
+/// Rounds of retention, an hour, for which history keeps its size when something else fills the disk.
+pub const GRACE_ROUNDS: u32 = 60;
+
+/// Rows that retention samples, which gives sizes to about a thousandth of the index.
+pub const SAMPLES: usize = 1_024;
+
+/// An instance with one in so many bytes of a full index loses its earlier steps.
+pub const LARGE_SHARE: usize = 20;
+
+/// The newest rows of each kind that it keeps: an ordinary instance has fewer, and stays whole.
+pub const KEPT_STEPS: usize = 100;
+
+/// How long that is reported, so that somebody sees it.
+pub const TRUNCATION_REPORTED: Duration = Duration::from_hours(24);
 
 /// Rows that a search counts if counting further would take time: clients show "more than".
 pub const COUNTED: u64 = if cfg!(test) { 50 } else { 10_000 };

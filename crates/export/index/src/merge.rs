@@ -7,21 +7,41 @@ use skep_query::{Column, Entity, Field};
 
 use crate::IndexError;
 use crate::dead::Dead;
-use crate::limits::{MERGED, MERGED_BYTES, MERGED_ROWS};
+use crate::limits::{DEAD_SHARE, MERGED, MERGED_BYTES, MERGED_ROWS};
 use crate::memory::NULL;
 use crate::part::{ColumnLayout, ColumnWriter, Numbers, Part, PartWriter, TableLayout, TextBlock};
 use crate::snapshot::LivePart;
-use crate::storage::Shared;
+use crate::storage::{Shared, State};
 
 /// One merge at a time in the whole program, which bounds memory.
 static TURN: Mutex<()> = Mutex::new(());
 
 /// Merges some parts if it is time for that; `false` if it is not.
 pub fn merge(shared: &Shared) -> Result<bool, IndexError> {
+    merge_chosen(shared, |state| {
+        choose(state.rows.parts(), state.usage.capacity)
+    })
+}
+
+/// Rewrites one part without its dead rows.
+pub fn rewrite(shared: &Shared, number: u64) -> Result<bool, IndexError> {
+    merge_chosen(shared, |state| {
+        let parts = state.rows.parts().iter();
+        parts
+            .filter(|live| live.part.number == number)
+            .cloned()
+            .collect()
+    })
+}
+
+fn merge_chosen(
+    shared: &Shared,
+    choose: impl FnOnce(&State) -> Vec<LivePart>,
+) -> Result<bool, IndexError> {
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     let (sources, number, opened) = {
         let mut state = shared.lock();
-        let sources = choose(state.rows.parts());
+        let sources = choose(&state);
         if sources.is_empty() {
             return Ok(false);
         }
@@ -58,8 +78,8 @@ pub fn merge(shared: &Shared) -> Result<bool, IndexError> {
 }
 
 /// Parts that are merged next: those with no live row, or a number of like size, or one of which
-/// a third of the rows are dead.
-fn choose(parts: &[LivePart]) -> Vec<LivePart> {
+/// a third is dead, or less if the files exceed their capacity.
+fn choose(parts: &[LivePart], capacity: Option<u64>) -> Vec<LivePart> {
     let is_dead = |live: &&LivePart| live.rows().0 == live.rows().1;
     let dead: Vec<LivePart> = parts.iter().filter(is_dead).cloned().collect();
     if !dead.is_empty() {
@@ -78,7 +98,15 @@ fn choose(parts: &[LivePart]) -> Vec<LivePart> {
             return like;
         }
     }
-    let mostly_dead = parts.iter().find(|live| live.rows().1 * 3 > live.rows().0);
+    let files: u64 = parts.iter().map(|live| live.part.bytes).sum();
+    let share = if capacity.is_some_and(|it| files > it) {
+        DEAD_SHARE
+    } else {
+        3
+    };
+    let mostly_dead = parts.iter().find(|live| {
+        live.rows().1 * 3 > live.rows().0 || live.dead_bytes() * share > live.part.bytes
+    });
     mostly_dead.cloned().into_iter().collect()
 }
 

@@ -1,24 +1,34 @@
 //! Lets ended instances go, with all their rows.
 //!
 //! **Invariant**: a root instance and all that it called expire together, by the end of the root.
+//! Only one that would displace the others loses steps earlier.
 //!
 //! Their rows die, and merges leave them out. Only rows in parts are looked at: those in memory are
 //! in a part soon.
 
-use std::collections::HashMap;
-use std::sync::atomic::Ordering;
+mod capacity;
+mod forecast;
+mod sample;
+mod size;
+mod truncate;
+
 use std::time::{Duration, Instant};
 
 use skep_protocol::Position;
-use skep_query::{Column, Condition, Entity, Field, Relation, Test, Value};
+use skep_query::{
+    Answer, Column, Condition, Entity, Field, Question, Relation, Search, Sort, Test,
+};
 
 use crate::dead::Mask;
 use crate::limits::{EXPIRED, UPKEEP_TIMEOUT};
 use crate::memory::NULL;
-use crate::search::{Scan, Selection, Share, Source, numbers};
+use crate::search::{Scan, Selection, Share, Source, answer};
 use crate::snapshot::{LivePart, Snapshot};
 use crate::storage::Shared;
 use crate::{IndexError, Retention, RetentionRule};
+
+pub use capacity::{Capacity, Needs};
+pub use size::{Shortfall, Usage, fit};
 
 /// The column that says to which process instance a row belongs.
 const INSTANCE: &str = "processInstanceKey";
@@ -57,44 +67,63 @@ pub fn of_instances() -> impl Iterator<Item = (Entity, Column)> {
     entities.filter_map(|entity| Some((entity, entity.schema().column(INSTANCE)?)))
 }
 
-/// Lets go what has ended long enough ago; `true` if there may be more. `now` is in epoch
-/// milliseconds.
-pub fn expire(shared: &Shared, now: i64) -> Result<bool, IndexError> {
-    let (snapshot, opened) = {
-        let state = shared.lock();
-        (state.rows.snapshot(), state.opened)
-    };
+/// One round of retention. `now` is in epoch milliseconds.
+pub fn expire(shared: &Shared, now: i64) -> Result<(), IndexError> {
     let retention = &shared.settings.retention;
-    let (age_hold, size_hold) = shared.settings.hold.get();
-    let mut expired = unless_held(ended_instances(retention, now), age_hold);
-    let live = shared.settings.bytes_max.as_ref();
-    let bytes = live.map_or(retention.bytes, |bytes| bytes.load(Ordering::Relaxed));
-    let surplus = end_of_surplus(&snapshot, bytes)?;
-    if let Some(end) = surplus {
-        expired = Condition::Any(vec![
-            expired,
-            unless_held(before("endDate", end), size_hold),
-        ]);
-    }
-    let mut instances = Vec::new();
-    each(
-        shared,
-        &snapshot,
-        Entity::ProcessInstance,
-        &with_called(expired),
-        |source, _, rows| {
-            let keys = source.values(Column::KEY)?;
-            instances.extend(rows.rows().map(|row| keys.get(row)));
-            Ok(instances.len() < EXPIRED)
-        },
-    )?;
-    instances.sort_unstable();
-    let mut dying = dying_with(&snapshot.parts, &instances, || shared.check_open())?;
+    let (old, end) = (ended_instances(retention, now), since(now, retention.age));
+    while expire_some(shared, &old, end, shared.settings.hold.get().0)? {}
+    fit(shared, &Capacity::measure(shared)?, now)?;
+    let oldest_end = oldest_end(&view(shared).0)?;
+    shared.lock().usage.oldest_end = oldest_end;
+    Ok(())
+}
+
+/// The rows, and how often the index had been opened.
+fn view(shared: &Shared) -> (Snapshot, u64) {
+    let state = shared.lock();
+    (state.rows.snapshot(), state.opened)
+}
+
+/// When the first of the remaining root instances ended.
+fn oldest_end(snapshot: &Snapshot) -> Result<Option<i64>, IndexError> {
+    let search = Search {
+        entity: Entity::ProcessInstance.schema().name.to_owned(),
+        condition: exists("endDate").and(!is_called()),
+        sort: vec![Sort {
+            field: "endDate".to_owned(),
+            descending: false,
+        }],
+        after: None,
+        before: None,
+        limit: 1,
+        skip: 0,
+        also: Vec::new(),
+    };
+    let until = Instant::now() + UPKEEP_TIMEOUT;
+    let Answer::Found(found) = answer(snapshot, &Question::Search(search), until)? else {
+        unreachable!("a search finds rows")
+    };
+    Ok(found
+        .items
+        .first()
+        .and_then(|it| it.place.first()?.number()))
+}
+
+/// Expires these root instances, and other rows that have ended by `end`; `true` if there may be more.
+fn expire_some(
+    shared: &Shared,
+    roots: &Condition,
+    end: i64,
+    hold: Option<Position>,
+) -> Result<bool, IndexError> {
+    let (snapshot, opened) = view(shared);
+    let expired = with_called(unless_held(roots.clone(), hold));
+    let instances = keys(shared, &snapshot, Entity::ProcessInstance, &expired)?;
+    let mut dying = dying_with(&snapshot.parts, of_instances(), &instances, || {
+        shared.check_open()
+    })?;
     for (entity, date) in WITH_DATE {
-        let ended = |end, hold| unless_held(before(date, end), entity.stamp().and(hold));
-        let by_size = surplus.map(|end| ended(end, size_hold));
-        let by_age = ended(since(now, retention.age), age_hold);
-        let mut ended = Condition::Any(by_size.into_iter().chain([by_age]).collect());
+        let mut ended = unless_held(before(date, end), entity.stamp().and(hold));
         if entity == Entity::DecisionInstance {
             ended = ended.and(!Condition::Field(INSTANCE.to_owned(), Test::Exists));
         }
@@ -108,14 +137,40 @@ pub fn expire(shared: &Shared, now: i64) -> Result<bool, IndexError> {
             Ok(true)
         })?;
     }
-    let last_change = last_change(&snapshot, &dying)?;
+    Ok(remove(shared, (&snapshot, opened), dying)? && instances.len() >= EXPIRED)
+}
+
+/// The sorted keys of matching rows, from the first parts if there are too many.
+fn keys(
+    shared: &Shared,
+    snapshot: &Snapshot,
+    entity: Entity,
+    condition: &Condition,
+) -> Result<Vec<i64>, IndexError> {
+    let mut found = Vec::new();
+    each(shared, snapshot, entity, condition, |source, _, rows| {
+        let keys = source.values(Column::KEY)?;
+        found.extend(rows.rows().map(|row| keys.get(row)));
+        Ok(found.len() < EXPIRED)
+    })?;
+    found.sort_unstable();
+    Ok(found)
+}
+
+/// Marks rows of a [`view`] as dead, and returns whether there were any.
+fn remove(
+    shared: &Shared,
+    (snapshot, opened): (&Snapshot, u64),
+    dying: Vec<Dying>,
+) -> Result<bool, IndexError> {
+    let last_change = last_change(snapshot, &dying)?;
     let mut state = shared.lock();
     if state.opened != opened || dying.is_empty() {
         return Ok(false);
     }
     state.coverage.complete_after = state.coverage.complete_after.max(last_change);
     state.rows.mark_dead(dying);
-    Ok(instances.len() >= EXPIRED)
+    Ok(true)
 }
 
 /// Leaves out rows that have changed after a position. The end of a root instance is the last change
@@ -222,115 +277,30 @@ fn is_meant(rule: &RetentionRule) -> Condition {
     condition
 }
 
-/// If the live rows take more than they may: the moment before which so much has ended that the rest
-/// has room.
-fn end_of_surplus(snapshot: &Snapshot, bytes_max: u64) -> Result<Option<i64>, IndexError> {
-    // Before dead rows are left out of a part, they take up to half as much as the live ones.
-    let room = bytes_max / 3 * 2;
-    let bytes: u64 = snapshot.parts.iter().map(|live| live.live_bytes()).sum();
-    if bytes <= room {
-        return Ok(None);
-    }
-    let mut ends = ends_of_roots(snapshot)?;
-    let theirs = of_instances().map(|(entity, _)| live_rows(snapshot, entity));
-    // An instance takes all its rows with it.
-    let rows = theirs.sum::<u64>() / live_rows(snapshot, Entity::ProcessInstance).max(1);
-    ends.iter_mut().for_each(|(_, share)| *share = rows.max(1));
-    for (entity, date) in WITH_DATE {
-        ends.extend(ends_of(snapshot, entity, date)?);
-    }
-    // A tenth more, so that the next time is not soon.
-    let surplus = (bytes - room / 10 * 9) as f64 / bytes as f64;
-    let all: u64 = ends.iter().map(|(_, rows)| rows).sum();
-    let mut left = (all as f64 * surplus) as u64;
-    ends.retain(|(end, _)| *end != NULL);
-    ends.sort_unstable();
-    let last = ends.last().map(|(end, _)| *end);
-    let found = ends.into_iter().find(|(_, rows)| {
-        let is_enough = left < *rows;
-        left = left.saturating_sub(*rows);
-        is_enough
-    });
-    Ok(found.map(|(end, _)| end).or(last))
-}
-
-fn live_rows(snapshot: &Snapshot, entity: Entity) -> u64 {
-    let parts = snapshot.parts.iter();
-    let blocks = parts.flat_map(|live| {
-        let blocks = live.part.table(entity).map_or(0, |table| table.blocks());
-        (0..blocks).map(move |block| live.live_rows(entity, block))
-    });
-    blocks.sum()
-}
-
-/// [`ends_of`] for process instances, each with the end of its root.
-fn ends_of_roots(snapshot: &Snapshot) -> Result<Vec<(i64, u64)>, IndexError> {
-    let entity = Entity::ProcessInstance;
-    // Both samples have the same rows.
-    let mut ends = ends_of(snapshot, entity, "endDate")?;
-    let roots = ends_of(snapshot, entity, ROOT)?;
-    let keys = roots.iter().map(|(root, _)| Value::Number(*root)).collect();
-    let sampled = Condition::Field(INSTANCE.to_owned(), Test::OneOf(keys));
-    let until = Instant::now() + UPKEEP_TIMEOUT;
-    let found = numbers(snapshot, entity, &sampled, [INSTANCE, "endDate"], until)?;
-    let found: HashMap<i64, i64> = found.into_iter().map(Into::into).collect();
-    for ((end, _), (root, _)) in ends.iter_mut().zip(roots) {
-        *end = found.get(&root).copied().unwrap_or(*end);
-    }
-    Ok(ends)
-}
-
-/// When some of the rows have ended, each with 1: enough of them to know how their ends are spread.
-/// What goes with its process instance is left out.
-fn ends_of(snapshot: &Snapshot, entity: Entity, date: &str) -> Result<Vec<(i64, u64)>, IndexError> {
-    let Some(date) = entity.schema().column(date) else {
-        return Ok(Vec::new());
-    };
-    let of_instance = (entity == Entity::DecisionInstance)
-        .then(|| entity.schema().column(INSTANCE))
-        .flatten();
-    let mut ends = Vec::new();
-    for live in &snapshot.parts {
-        for block in 0..live.part.table(entity).map_or(0, |table| table.blocks()) {
-            let source = Source::Block(live, entity, block);
-            let dates = source.values(date)?;
-            let instances = of_instance
-                .map(|column| source.values(column))
-                .transpose()?;
-            let rows = source.live();
-            let sample = rows.rows().step_by(64).filter(|row| {
-                let mut instance = instances.iter().map(|instances| instances.get(*row));
-                instance.all(|key| key == NULL)
-            });
-            ends.extend(sample.map(|row| (dates.get(row), 1)));
-        }
-    }
-    Ok(ends)
-}
-
-/// The rows of some process instances, whose keys are sorted. `check` can end it.
+/// The rows that have one of some sorted keys in these columns. `check` can end it.
 pub fn dying_with(
     parts: &[LivePart],
-    instances: &[i64],
+    columns: impl IntoIterator<Item = (Entity, Column)>,
+    keys: &[i64],
     check: impl Fn() -> Result<(), IndexError>,
 ) -> Result<Vec<Dying>, IndexError> {
     let mut dying = Vec::new();
-    for (entity, column) in of_instances() {
+    for (entity, column) in columns {
         for live in parts {
             let Some(table) = live.part.table(entity) else {
                 continue;
             };
             for block in 0..table.blocks() {
                 let summary = table.summary(column, block);
-                let first = instances.partition_point(|key| *key < summary.min);
-                if instances.get(first).is_none_or(|key| *key > summary.max) {
+                let first = keys.partition_point(|key| *key < summary.min);
+                if keys.get(first).is_none_or(|key| *key > summary.max) {
                     continue;
                 }
                 check()?;
                 let source = Source::Block(live, entity, block);
                 let values = source.values(column)?;
                 let mut rows = source.live();
-                rows.keep(|row| instances.binary_search(&values.get(row)).is_ok());
+                rows.keep(|row| keys.binary_search(&values.get(row)).is_ok());
                 if !rows.is_empty() {
                     dying.push(Dying {
                         part: live.part.number,

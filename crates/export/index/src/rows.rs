@@ -272,7 +272,7 @@ impl Rows {
                 table.delete(key);
             }
         }
-        let dying = match dying_with(&self.parts, &forgotten, || Ok(())) {
+        let dying = match dying_with(&self.parts, of_instances(), &forgotten, || Ok(())) {
             Ok(dying) => dying,
             Err(error) => {
                 self.forgotten = forgotten;

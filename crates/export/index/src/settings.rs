@@ -1,21 +1,18 @@
 //! What can be set.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use skep_config::{BrokerConfig, IndexConfig};
 use skep_system::cluster_clock::ClusterClock;
 use skep_system::disk;
+use skep_system::memory::Budget;
 use tracing::warn;
 
 use crate::export::Hold;
 use crate::limits;
 
-/// Size of all indexes of a broker, unless it is configured.
-const BYTES: u64 = 10 << 30;
-/// The part of the disk that they take at most, unless their size is configured.
-const PART_OF_DISK: u64 = 10;
 /// Memory of all indexes for new rows, and as much again for blocks of files.
 const MEMORY_BYTES: usize = 128 << 20;
 /// The least that one index works well with.
@@ -34,13 +31,33 @@ pub struct Settings {
     pub hidden_variables: Vec<String>,
     /// What exporters keep from expiring.
     pub hold: Arc<Hold>,
-    /// Replaces the size in `retention` with one that can change while the index is open.
-    pub bytes_max: Option<Arc<AtomicU64>>,
+    /// Lets the index grow beyond the size in `retention`.
+    pub resources: Option<Resources>,
+    /// The number of indexes that share both. It can change while the index is open.
+    pub indexes: Arc<AtomicU64>,
     /// Says whether the time can be trusted for retention.
     pub clock: Arc<ClusterClock>,
 }
 
+/// What bounds the indexes of a broker that has no size limit.
+#[derive(Debug, Clone, Copy)]
+pub struct Resources {
+    /// The free disk space below which the broker refuses work.
+    pub reserved_bytes: u64,
+    /// The broker's memory.
+    pub memory: Budget,
+}
+
 impl Settings {
+    /// This index's share of something that all have together.
+    pub fn share(&self, bytes: u64) -> u64 {
+        bytes / self.count()
+    }
+
+    pub(crate) fn count(&self) -> u64 {
+        self.indexes.load(Ordering::Relaxed).max(1)
+    }
+
     /// The settings of each index of a broker. Creates their directory, to learn the size of its disk.
     pub fn configured(broker: &BrokerConfig, config: &IndexConfig) -> Settings {
         let made = std::fs::create_dir_all(&config.directory);
@@ -49,7 +66,7 @@ impl Settings {
             warn!(directory = %config.directory.display(), %error, "the index's directory cannot be used; searches fail until it can");
             u64::MAX
         });
-        let bytes = config.bytes.unwrap_or(BYTES.min(disk / PART_OF_DISK));
+        let bytes = config.bytes.unwrap_or(limits::DISK_BYTES.min(disk / 10));
         let indexes = broker.local_partitions();
         let memory = MEMORY_BYTES.min(broker.memory.index());
         let share = |most: usize| (memory / indexes).clamp(MEMORY_BYTES_MIN, most);
@@ -61,12 +78,16 @@ impl Settings {
         Settings {
             retention: Retention {
                 age: config.age,
-                bytes: bytes / indexes as u64,
+                bytes,
                 rules: config.rules.iter().map(rule).collect(),
             },
             hidden_variables: config.hidden_variables.clone(),
             hold: Arc::default(),
-            bytes_max: None,
+            resources: config.bytes.is_none().then_some(Resources {
+                reserved_bytes: broker.data.free_space_bytes,
+                memory: broker.memory,
+            }),
+            indexes: Arc::new(AtomicU64::new(indexes as u64)),
             clock: Arc::default(),
             memory_bytes: share(limits::MEMORY_BYTES),
             cache_bytes: share(limits::CACHE_BYTES),
@@ -82,7 +103,8 @@ impl Default for Settings {
             retention: Retention::default(),
             hidden_variables: Vec::new(),
             hold: Arc::default(),
-            bytes_max: None,
+            resources: None,
+            indexes: Arc::default(),
             clock: Arc::default(),
         }
     }
@@ -93,7 +115,7 @@ impl Default for Settings {
 pub struct Retention {
     /// After this time they go, unless a rule says otherwise.
     pub age: Duration,
-    /// Above this size of all files, those that ended first go.
+    /// Above this size of all indexes' files, those that ended first go.
     pub bytes: u64,
     /// The first rule that an instance matches applies.
     pub rules: Vec<RetentionRule>,

@@ -46,8 +46,21 @@ impl LivePart {
 
     /// Bytes that the live rows take in the file, roughly.
     pub fn live_bytes(&self) -> u64 {
-        let (rows, dead) = self.rows();
-        self.part.bytes / rows.max(1) * (rows - dead)
+        self.bytes_of(|rows, dead| rows - dead)
+    }
+
+    /// The same for the dead rows.
+    pub fn dead_bytes(&self) -> u64 {
+        self.bytes_of(|_, dead| dead)
+    }
+
+    fn bytes_of(&self, count: fn(u64, u64) -> u64) -> u64 {
+        let tables = Entity::ALL.iter().filter_map(|entity| {
+            let table = self.part.table(*entity)?;
+            let rows = table.rows as u64;
+            Some(table.bytes * count(rows, self.dead(*entity).count()) / rows)
+        });
+        tables.sum()
     }
 
     /// The block and the place in it of the live row with this key.

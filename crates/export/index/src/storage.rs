@@ -24,6 +24,7 @@ use crate::merge::merge;
 use crate::part::{Cache, Part};
 use crate::pinned::part_name;
 use crate::progress::Progress;
+use crate::retention::Usage;
 use crate::snapshot::{LivePart, Snapshot};
 use crate::upkeep::{Bell, Upkeep};
 use crate::{Index, IndexError, Rows, Settings};
@@ -64,6 +65,8 @@ pub struct State {
     pub opened: u64,
     /// Which changes the rows have.
     pub coverage: Coverage,
+    /// What retention has last found.
+    pub usage: Usage,
     /// The end of the last batch, unless the rows have a part of the next one.
     boundary: Option<Position>,
     /// Number of exporters that wait for the end of a batch.

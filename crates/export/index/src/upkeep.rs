@@ -101,8 +101,7 @@ fn work(shared: &Shared, expired_at: &mut Option<Instant>) -> Result<(), IndexEr
         } else {
             0
         };
-        while expire(shared, now)? {}
-        Ok(())
+        expire(shared, now)
     };
     alternate(expired_at, Instant::now, expire_all, || merge(shared))
 }

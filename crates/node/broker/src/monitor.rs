@@ -7,6 +7,7 @@
 mod backlogs;
 mod conditions;
 mod cpu;
+pub mod history;
 pub mod metrics;
 mod pressure;
 mod syncs;
@@ -152,6 +153,10 @@ fn without_details(mut conditions: Vec<Condition>) -> Vec<Condition> {
         (
             Kind::IndexFailing,
             "An index fails; /actuator/health says why",
+        ),
+        (
+            Kind::HistoryTruncated,
+            "An instance has lost its earlier steps; /actuator/health names it",
         ),
         (Kind::ExporterFailing, "An exporter fails"),
         (

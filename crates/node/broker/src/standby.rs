@@ -35,6 +35,7 @@ use crate::broker::{Apis, keeper_settings, open_indexes, request_timeout, serve,
 use crate::certificates::Certificates;
 use crate::management::instances::Restorations;
 use crate::metrics::gateway::GatewayMetrics;
+use crate::monitor::history::of_history;
 use crate::operations::admin_of;
 use crate::protection::ProtectionMonitor;
 use crate::servers::exposure;
@@ -200,7 +201,10 @@ impl Node for StandbyNode {
     }
 
     fn conditions(&self) -> Vec<Condition> {
-        Kind::Site.each(self.standby.problems())
+        let mut conditions = Kind::Site.each(self.standby.problems());
+        let history = of_history(&self.standby.usage()).into_iter();
+        conditions.extend(history.map(|(kind, cause)| kind.because(cause)));
+        conditions
     }
 
     fn metrics(&self) -> String {

@@ -26,7 +26,7 @@ use skep_dispatch::QueryError;
 use skep_exporter::Feed;
 use skep_index::export::Hold;
 use skep_index::given::{OtherIndexes, remove};
-use skep_index::{Index, Settings};
+use skep_index::{Index, Settings, Usage};
 use skep_partition::Inbox;
 use skep_protocol::{PartitionId, Position};
 use skep_query::{Answer, Changes, Question, Reached};
@@ -77,8 +77,8 @@ pub struct Indexes {
     broker: BrokerConfig,
     config: IndexConfig,
     clock: Arc<ClusterClock>,
-    /// The size limit of each index, which follows the number of replicas on this node.
-    bytes_max: Arc<AtomicU64>,
+    /// The number of replicas on this node, whose indexes share the disk.
+    count: Arc<AtomicU64>,
     /// The size of the disk with the log.
     log_disk_bytes: u64,
     searchers: Searchers,
@@ -128,7 +128,7 @@ impl Indexes {
             broker: config.clone(),
             config: index.clone(),
             clock,
-            bytes_max: Arc::default(),
+            count: Arc::default(),
             log_disk_bytes: disk_bytes(&config.data.directory)?,
             searchers: Searchers::spawn()?,
             running: Mutex::default(),
@@ -168,11 +168,11 @@ impl Indexes {
     /// Divides the size limit among the present replicas, and returns the settings of a new index.
     fn divide(&self) -> Settings {
         let settings = Settings::configured(&self.broker, &self.config);
-        self.bytes_max
-            .store(settings.retention.bytes, Ordering::Relaxed);
+        self.count
+            .store(settings.indexes.load(Ordering::Relaxed), Ordering::Relaxed);
         Settings {
             clock: Arc::clone(&self.clock),
-            bytes_max: Some(Arc::clone(&self.bytes_max)),
+            indexes: Arc::clone(&self.count),
             ..settings
         }
     }
@@ -422,6 +422,14 @@ impl Indexes {
             .iter()
             .map(|one| (one.partition, Arc::clone(&one.shown)));
         shown.collect()
+    }
+
+    /// What retention has found in each open index.
+    pub fn usage(&self) -> Vec<Usage> {
+        self.all()
+            .iter()
+            .filter_map(|(_, shown)| Some(shown.index()?.usage()))
+            .collect()
     }
 
     /// What is known about the questions.

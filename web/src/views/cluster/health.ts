@@ -37,6 +37,7 @@ export interface Broker {
   dataBytes: number | null;
   logBytes: number | null;
   indexBytes: number | null;
+  historySince?: string | null;
   problem: string | null;
   conditions?: Condition[];
   partitions: Replica[];

@@ -148,6 +148,11 @@ function Disk({ broker }: { broker: Broker }) {
         {bytes(free)} of {bytes(size)} free
       </span>
       <span class="muted">{own.map(([name, value]) => `${name} ${bytes(value)}`).join(" · ")}</span>
+      {broker.historySince && (
+        <span class="muted">
+          oldest history ended <Ago at={broker.historySince} />
+        </span>
+      )}
     </div>
   );
 }

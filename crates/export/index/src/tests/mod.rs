@@ -1,8 +1,10 @@
 //! Tests of the whole index below the records.
 
 mod access;
+mod capacity;
 mod costs;
 mod damage;
+mod dictionary;
 mod export;
 mod histogram;
 mod model;

@@ -61,7 +61,7 @@ fn ended_instances_go_with_all_their_rows() {
     };
     let (_directory, mut storage) = new(settings);
     run(&mut storage, 20);
-    while expire(&storage.shared, 13 * HOUR).unwrap() {}
+    expire(&storage.shared, 13 * HOUR).unwrap();
     // Those of `a` from hour 4 on, and of `b` from hour 13 on and the one with the incident.
     let expected = [0, 4, 5, 6, 7, 8, 10, 12, 13, 14, 15, 16, 17, 18, 19].map(|n| n * 10);
     assert_eq!(left(&storage, Entity::ProcessInstance), expected);
@@ -89,7 +89,7 @@ fn the_oldest_go_when_files_are_too_large() {
     run(&mut storage, 6_000);
     let before = storage.index().statistics().disk_bytes;
     assert!(before > bytes, "{before}");
-    while expire(&storage.shared, 0).unwrap() {}
+    expire(&storage.shared, 0).unwrap();
     while merge(&storage.shared).unwrap() {}
     assert!(storage.index().statistics().disk_bytes <= bytes);
     let left = left(&storage, Entity::ProcessInstance);
@@ -126,7 +126,7 @@ fn old_audit_lines_go_when_files_are_too_large() {
     });
     storage.flush().unwrap();
     assert!(storage.index().statistics().disk_bytes > bytes);
-    while expire(&storage.shared, 0).unwrap() {}
+    expire(&storage.shared, 0).unwrap();
     while merge(&storage.shared).unwrap() {}
     assert!(storage.index().statistics().disk_bytes <= bytes);
     let mut has = |line| {
@@ -180,7 +180,7 @@ fn left_at(hour: i64, rule: Option<(&str, u64)>, calls: &[(i64, i64)]) -> Vec<i6
     let (_directory, mut storage) = new(settings);
     run(&mut storage, 10);
     call(&mut storage, calls.iter().copied());
-    while expire(&storage.shared, hour * HOUR).unwrap() {}
+    expire(&storage.shared, hour * HOUR).unwrap();
     let left = left(&storage, Entity::ProcessInstance);
     left.iter().map(|key| key / 10).collect()
 }
@@ -206,14 +206,17 @@ fn retention_rules_apply_to_whole_call_trees() {
 fn the_size_limit_spares_calls_of_running_instances() {
     let mut settings = Settings::default();
     settings.retention.age = Duration::from_hours(1_000_000);
-    let bytes_max = std::sync::Arc::new(std::sync::atomic::AtomicU64::new(u64::MAX));
-    settings.bytes_max = Some(bytes_max.clone());
+    settings.retention.bytes = 9_000_000;
+    let indexes = settings.indexes.clone();
     let (_directory, mut storage) = new(settings);
     // The broker gets more replicas while the index is open.
-    bytes_max.store(90_000, std::sync::atomic::Ordering::Relaxed);
+    indexes.store(100, std::sync::atomic::Ordering::Relaxed);
     run(&mut storage, 6_000);
-    call(&mut storage, (1..5_900).map(|n| (n, 0)));
-    while expire(&storage.shared, 0).unwrap() {}
+    call(
+        &mut storage,
+        (1..5_900).filter(|n| n % 50 != 0).map(|n| (n, n - n % 50)),
+    );
+    expire(&storage.shared, 0).unwrap();
     let mut has = |n: i64| {
         storage.change(|rows| rows.get(Entity::ProcessInstance, n * 10).unwrap().is_some())
     };

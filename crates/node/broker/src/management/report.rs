@@ -48,6 +48,8 @@ pub async fn report(node: &ManagedNode) -> BrokerReport {
         data_bytes,
         log_bytes: node.log.stats().bytes,
         index_bytes,
+        history_since_ms: indexes
+            .and_then(|it| it.usage().iter().filter_map(|it| it.oldest_end).min()),
         exporting: Some(node.exporters.phase().name().to_owned()),
         exporters: node.exporter_control.local(),
         replicas,

@@ -16,6 +16,7 @@ pub(crate) struct IndexMetrics {
     behind: Family<OfPartition, Gauge>,
     rows: Family<OfPartition, Gauge>,
     disk: Family<OfPartition, Gauge>,
+    age: Family<OfPartition, Gauge>,
     memory: Family<OfPartition, Gauge>,
     failing: Family<OfPartition, Gauge>,
     times: HistogramMetric<[(&'static str, &'static str); 0]>,
@@ -32,6 +33,11 @@ impl IndexMetrics {
         );
         let rows = register(registry, "skep_index_rows", "Rows that can be found");
         let disk = register(registry, "skep_index_bytes", "Bytes of the index's files");
+        let age = register(
+            registry,
+            "skep_index_history_age_seconds",
+            "Seconds since the oldest root instance in the index ended",
+        );
         let memory = register(
             registry,
             "skep_index_memory_bytes",
@@ -56,6 +62,7 @@ impl IndexMetrics {
             behind,
             rows,
             disk,
+            age,
             memory,
             failing,
             times,
@@ -77,6 +84,12 @@ impl IndexMetrics {
             let Some(index) = shown.index() else {
                 continue;
             };
+            let now = local.node.clock.now_ms();
+            let age_ms = index
+                .usage()
+                .oldest_end
+                .map_or(0, |end| now.saturating_sub(end).max(0));
+            set(&self.age, age_ms.unsigned_abs() / 1_000);
             let statistics = index.statistics();
             set(&self.rows, statistics.rows);
             set(&self.disk, statistics.disk_bytes);

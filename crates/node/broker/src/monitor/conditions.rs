@@ -9,10 +9,13 @@ use skep_cluster::router::Router;
 use skep_cluster::vitals::Waiting;
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
+use skep_consumers::index::Indexes;
 use skep_protocol::PartitionId;
 use skep_protocol::node_message::SiteRole;
 use skep_system::cluster_clock::TOLERANCE_MS;
 use tracing::{info, warn};
+
+use super::history::of_history;
 
 /// How long a refusal is reported, so that a scrape sees it.
 const REFUSAL_REPORTED: Duration = Duration::from_secs(15);
@@ -114,13 +117,8 @@ impl Findings {
                 );
             }
         }
-        for (id, index) in local.indexes.get().iter().flat_map(|it| it.all()) {
-            if let Some(failure) = index.unresolved_failure() {
-                self.add(
-                    Kind::IndexFailing,
-                    format!("The index of partition {id} fails: {failure}"),
-                );
-            }
+        if let Some(indexes) = local.indexes.get() {
+            self.check_indexes(indexes);
         }
         self.check_exporters(router, exporters);
         self.check_archives(router, config);
@@ -159,6 +157,20 @@ impl Findings {
         }
         for (id, waiting) in &observed.waiting {
             self.check_partition(*id, waiting, config.controls_clock);
+        }
+    }
+
+    fn check_indexes(&mut self, indexes: &Indexes) {
+        for (id, index) in indexes.all() {
+            if let Some(failure) = index.unresolved_failure() {
+                self.add(
+                    Kind::IndexFailing,
+                    format!("The index of partition {id} fails: {failure}"),
+                );
+            }
+        }
+        for (kind, cause) in of_history(&indexes.usage()) {
+            self.add(kind, cause);
         }
     }
 

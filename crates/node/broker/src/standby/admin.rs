@@ -213,6 +213,7 @@ impl Standby {
             index_bytes: indexes
                 .map(|index| Some(index?.statistics().disk_bytes))
                 .sum(),
+            history_since_ms: self.usage().iter().filter_map(|it| it.oldest_end).min(),
             replicas: replicas.collect(),
             ..BrokerReport::default()
         }

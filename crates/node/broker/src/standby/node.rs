@@ -144,6 +144,15 @@ impl Standby {
         })
     }
 
+    /// What retention has found in each index.
+    pub fn usage(&self) -> Vec<skep_index::Usage> {
+        self.data
+            .partitions()
+            .iter()
+            .filter_map(|id| Some(self.data.index(*id)?.usage()))
+            .collect()
+    }
+
     /// Makes the state durable, after [`Standby::run`] has ended. Blocks.
     pub fn close(&self) {
         self.site.stop();

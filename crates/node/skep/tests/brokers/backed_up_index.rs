@@ -6,6 +6,7 @@ use crate::common;
 use crate::common::cluster::{Cluster, begin};
 use crate::common::orders::incompressible;
 use crate::common::{Place, Running, repository, request};
+use crate::sinks::servers::eventually;
 use serde_json::{Value, json};
 
 /// Everything that a search can find, apart from what is deployed.
@@ -17,7 +18,7 @@ const ENTITIES: [&str; 5] = [
     "jobs",
 ];
 
-fn post(port: u16, path: &str, body: &Value) -> Value {
+pub fn post(port: u16, path: &str, body: &Value) -> Value {
     let (status, answer) = request(port, "POST", &format!("/v2/{path}"), &body.to_string());
     assert!((200..300).contains(&status), "{path}: {answer}");
     serde_json::from_str(&answer).unwrap_or_default()
@@ -31,7 +32,7 @@ fn everything(port: u16) -> Vec<Value> {
     found.to_vec()
 }
 
-fn start(port: u16, count: u64) {
+pub fn start(port: u16, count: u64) {
     for number in 0..count {
         let variables =
             json!({ "order": number, "text": incompressible(number * 1_000_000, 6_000) });
@@ -50,7 +51,7 @@ fn jobs(port: u16, job_type: &str, count: u64) -> Vec<String> {
     keys
 }
 
-fn complete(port: u16, count: u64) {
+pub fn complete(port: u16, count: u64) {
     for job_type in ["payment", "shipping"] {
         for key in jobs(port, job_type, count) {
             post(port, &format!("jobs/{key}/completion"), &json!({}));
@@ -200,4 +201,19 @@ fn backups_can_go_without_the_index() {
     assert_eq!(field(&line, "has_index"), "false", "{line}");
     assert!(!place.data().join("index/partition-1.pinned").exists());
     assert_eq!(broker.stop(), Some(0));
+
+    place.set("ZEEBE_BROKER_INDEX_BACKUP", "true");
+    let _broker = place.start();
+    await_health(&place, "Backup 1 lacks an index", true);
+    place.take_backup(2);
+    await_health(&place, "HISTORY_NOT_BACKED_UP", false);
+}
+
+pub fn await_health(place: &Place, text: &str, expected: bool) {
+    eventually(|| {
+        let health = place.get("/actuator/health").1;
+        (health.contains(text) == expected)
+            .then_some(())
+            .ok_or(health)
+    });
 }

@@ -42,6 +42,7 @@ mod failover;
 mod feature_level;
 mod histories;
 mod history;
+mod history_retention;
 mod identity_recovery;
 mod import;
 mod in_place;

@@ -94,6 +94,8 @@ impl Rebuild {
             settings: Settings {
                 retention,
                 hold,
+                // It must not take the space of the real history.
+                resources: None,
                 ..context.settings.clone()
             },
             after,
@@ -224,8 +226,11 @@ impl Rebuild {
 }
 
 fn check_size(context: &Context, temporary: &Temporary) -> Result<(), String> {
-    let limit = context.settings.retention.bytes.saturating_add(SPARE_BYTES);
-    if temporary.index.statistics().disk_bytes > limit {
+    let settings = &context.settings;
+    let limit = settings
+        .share(settings.retention.bytes)
+        .saturating_add(SPARE_BYTES);
+    if settings.resources.is_none() && temporary.index.statistics().disk_bytes > limit {
         return Err(format!(
             "the temporary index exceeds {} MB; if this persists, raise zeebe.broker.index.retention.maximumSize",
             limit >> 20

@@ -14,7 +14,7 @@ mod postgres_guide;
 mod pushed;
 mod random;
 mod rows;
-mod servers;
+pub mod servers;
 
 pub use control::{export_files, exported_records};
 pub use servers::eventually;

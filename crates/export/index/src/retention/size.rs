@@ -1,0 +1,108 @@
+//! Keeps an index within its capacity, and says beforehand what that will cost.
+
+use std::time::{Duration, Instant};
+
+use tracing::warn;
+
+use super::forecast::Forecast;
+use super::sample::{Sample, draw};
+use super::truncate::truncate_large;
+use super::{Capacity, Needs, before, expire_some, view};
+use crate::IndexError;
+use crate::limits::{DEAD_SHARE, GRACE_ROUNDS, SAMPLES, TRUNCATION_REPORTED};
+use crate::snapshot::LivePart;
+use crate::storage::Shared;
+
+/// The share of the capacity that live rows may take.
+const LIVE: f64 = 1.0 - 1.0 / DEAD_SHARE as f64;
+/// The share of that which remains after a deletion, so that the next one is not soon.
+const REMAINING: f64 = 0.95;
+
+/// History will not stay for its retention period.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Shortfall {
+    /// The age that it will reach at the recent rate.
+    pub age: Duration,
+    /// What would be enough.
+    pub needs: Needs,
+    /// Whether the deletions have begun.
+    pub has_begun: bool,
+}
+
+/// What retention has found.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Usage {
+    /// When the oldest root instance ended, in epoch milliseconds.
+    pub oldest_end: Option<i64>,
+    /// The bytes that the files may take.
+    pub capacity: Option<u64>,
+    /// Known once half of them are in use.
+    pub shortfall: Option<Shortfall>,
+    truncated: Option<(i64, Instant)>,
+    /// The live bytes when the disk became too small, and the rounds since then.
+    grace: Option<(u64, u32)>,
+}
+
+impl Usage {
+    /// The last root instance that has recently lost its earlier steps.
+    pub fn truncated(&self) -> Option<i64> {
+        let (root, at) = self.truncated?;
+        (at.elapsed() < TRUNCATION_REPORTED).then_some(root)
+    }
+
+    /// The live bytes that may stay in this round. A file that fills the disk for a while must not
+    /// erase the history, so at first the index only stops growing.
+    fn allowance(&mut self, bytes: u64, room: u64) -> u64 {
+        let (kept, rounds) = self.grace.unwrap_or((bytes, 0));
+        self.grace = (bytes > room && rounds < GRACE_ROUNDS).then_some((kept, rounds + 1));
+        self.grace.map_or(room, |(kept, _)| kept.max(room))
+    }
+}
+
+/// The live bytes, with samples of them if they fill half of the room.
+fn survey(shared: &Shared, room: u64) -> Result<(u64, Vec<Sample>), IndexError> {
+    let (snapshot, _) = view(shared);
+    let bytes = snapshot.parts.iter().map(LivePart::live_bytes).sum();
+    match bytes > room / 2 {
+        true => Ok((bytes, draw(shared, &snapshot, bytes)?)),
+        false => Ok((bytes, Vec::new())),
+    }
+}
+
+/// Deletes what exceeds the capacity: first the steps of very large instances, then the oldest history.
+pub fn fit(shared: &Shared, capacity: &Capacity, now: i64) -> Result<(), IndexError> {
+    let settings = &shared.settings;
+    let limit = capacity.bytes(settings);
+    shared.lock().usage.capacity = Some(limit);
+    let room = (limit as f64 * LIVE) as u64;
+    let (mut bytes, mut samples) = survey(shared, room)?;
+    let allowed = match settings.resources {
+        Some(_) => shared.lock().usage.allowance(bytes, room),
+        None => room,
+    };
+    if bytes > room
+        && let Some(root) = truncate_large(shared, &samples)?
+    {
+        shared.lock().usage.truncated = Some((root, Instant::now()));
+        (bytes, samples) = survey(shared, room)?;
+    }
+    let share_of = |room: u64| room as f64 * REMAINING / bytes as f64;
+    let surplus = ((1.0 - share_of(allowed)) * SAMPLES as f64).ceil() as usize;
+    let ends = samples.iter().filter_map(|it| it.end);
+    let end = ends.take(surplus).last().filter(|_| bytes > allowed);
+    let forecast = Forecast::new(&samples, now);
+    let needed = bytes as f64 * forecast.size().max(1.0) / (LIVE * REMAINING);
+    {
+        let shortfall = &mut shared.lock().usage.shortfall;
+        *shortfall = forecast.age_within(share_of(room)).map(|age| Shortfall {
+            age,
+            needs: capacity.needs(settings, needed as u64),
+            has_begun: end.is_some() || shortfall.is_some_and(|it| it.has_begun),
+        });
+    }
+    if let Some(end) = end {
+        warn!(directory = %shared.directory.display(), ended_until_ms = end, "the index is full; deleting the oldest history that no exporter holds");
+        while expire_some(shared, &before("endDate", end), end, settings.hold.get().1)? {}
+    }
+    Ok(())
+}

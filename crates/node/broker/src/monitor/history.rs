@@ -1,0 +1,60 @@
+//! Reports history that does not stay for its retention period.
+
+use std::time::Duration;
+
+use skep_admin::conditions::Kind;
+use skep_index::{Needs, Usage};
+
+/// The conditions of a broker's indexes, with their causes.
+pub fn of_history(indexes: &[Usage]) -> Vec<(Kind, String)> {
+    let shortfall = shortfall(indexes).map(|cause| (Kind::HistoryShort, cause));
+    let truncated = indexes.iter().filter_map(Usage::truncated);
+    let truncated = truncated.map(|key| (Kind::HistoryTruncated, truncation(key)));
+    shortfall.into_iter().chain(truncated).collect()
+}
+
+fn truncation(key: i64) -> String {
+    format!(
+        "Process instance {key} was filling the index, so its earlier steps and former variable values were deleted"
+    )
+}
+
+fn shortfall(indexes: &[Usage]) -> Option<String> {
+    let all = || indexes.iter().filter_map(|it| it.shortfall);
+    let age = period(all().map(|it| it.age).min()?);
+    let verb = if all().any(|it| it.has_begun) {
+        "is"
+    } else {
+        "will be"
+    };
+    let need = |name: &str, of: fn(Needs) -> Option<u64>| {
+        let bytes = all().filter_map(|it| of(it.needs)).max()?;
+        Some(format!("{name} of {}", size(bytes)))
+    };
+    let needs = [
+        need("a zeebe.broker.index.retention.maximumSize", |it| it.limit),
+        need("a disk", |it| it.disk),
+        need("a zeebe.memory.budget", |it| it.memory),
+    ];
+    let needs = Vec::from_iter(needs.into_iter().flatten()).join(" and ");
+    Some(format!(
+        "History {verb} deleted before its minimum age: at the recent rate, the index has room for {age}. The full retention period needs {needs}"
+    ))
+}
+
+fn period(age: Duration) -> String {
+    match age.as_secs() / 60 {
+        0 => "little more than the running instances".to_owned(),
+        minutes @ 1..120 => format!("{minutes} min"),
+        minutes @ 120..2_880 => format!("{} hours", minutes / 60),
+        minutes => format!("{} days", minutes / 1_440),
+    }
+}
+
+/// Rounded up, in the units of the settings.
+fn size(bytes: u64) -> String {
+    match bytes < 10 << 30 {
+        true => format!("{} MB", bytes.div_ceil(1 << 20)),
+        false => format!("{} GB", bytes.div_ceil(1 << 30)),
+    }
+}
