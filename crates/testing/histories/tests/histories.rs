@@ -71,6 +71,13 @@ fn former_failures_stay_fixed() {
     assert_passes(&format!("--scenario=regression --seed=0 --seeds={count}"));
 }
 
+#[test]
+fn a_clone_whose_clock_is_behind_leaves_the_past_to_its_original() {
+    let trace = assert_passes("--seed=651177888 --verbose");
+    let (_, later) = trace.split_once("Skew { ms: -").unwrap_or_default();
+    assert!(later.contains("TestDuringMaintenance { origin: Clone"));
+}
+
 /// The only broker is killed during a scale-out, and returns beside two spare ones that are standbys.
 #[test]
 fn sole_voter_keeps_its_data_while_it_waits_to_start() {

@@ -145,7 +145,7 @@ impl OwnedStore {
                 if let Some(twin) = &seen.twin {
                     recorded.history.split(
                         log,
-                        twin.time_ms,
+                        twin.log_time_ms.unwrap_or(twin.time_ms),
                         twin.members.first().map(|it| it.place.clone()),
                     );
                 }
@@ -171,6 +171,10 @@ impl OwnedStore {
             revision: former.revision,
             id: random_name(),
             abandoned: seen.fork.filter(|_| former.log == log),
+            log_time_ms: self
+                .continuity
+                .stored_time_ms(&log)
+                .filter(|it| *it > now_ms()),
             log,
             time_ms: now_ms(),
             former_intent: former
