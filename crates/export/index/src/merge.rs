@@ -85,6 +85,11 @@ fn choose(parts: &[LivePart], capacity: Option<u64>) -> Vec<LivePart> {
     if !dead.is_empty() {
         return dead;
     }
+    let files: u64 = parts.iter().map(|live| live.part.bytes).sum();
+    // A merge needs room for a second copy, and a full index leaves a tenth of the disk.
+    let bytes_max = capacity
+        .map_or(u64::MAX, |it| it.max(files) / 10)
+        .min(MERGED_BYTES);
     let digits = |live: &&LivePart| live.live_bytes().max(1).ilog(MERGED as u64);
     let mut sizes: Vec<u32> = parts.iter().map(|live| digits(&live)).collect();
     sizes.sort_unstable();
@@ -94,11 +99,10 @@ fn choose(parts: &[LivePart], capacity: Option<u64>) -> Vec<LivePart> {
         let like: Vec<LivePart> = like.take(MERGED).cloned().collect();
         let bytes: u64 = like.iter().map(LivePart::live_bytes).sum();
         let rows: u64 = like.iter().map(|live| live.rows().0).sum();
-        if like.len() == MERGED && bytes <= MERGED_BYTES && rows <= MERGED_ROWS {
+        if like.len() == MERGED && bytes <= bytes_max && rows <= MERGED_ROWS {
             return like;
         }
     }
-    let files: u64 = parts.iter().map(|live| live.part.bytes).sum();
     let share = if capacity.is_some_and(|it| files > it) {
         DEAD_SHARE
     } else {

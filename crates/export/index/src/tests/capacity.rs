@@ -131,8 +131,9 @@ fn waiting_instances_leave_the_history_while_the_disk_has_room() {
 #[test]
 fn a_shortfall_is_announced_with_the_age_that_will_be_left() {
     let mut world = World::new(|_| {});
-    assert_eq!(world.work(20).shortfall, None);
-    let announced = world.work(20).shortfall.unwrap();
+    let shortfalls = Vec::from_iter((0..20).map(|_| world.work(2).shortfall));
+    assert_eq!(shortfalls[..10], [None; 10]);
+    let announced = shortfalls[19].unwrap();
     assert_eq!((announced.has_begun, world.hours_left()), (false, 40));
     for _ in 0..50 {
         assert!(world.work(2).shortfall.is_some());
@@ -278,4 +279,15 @@ fn the_oldest_history_is_that_of_a_root_instance() {
         expire(&world.storage.shared, hour * HOUR).unwrap();
         assert_eq!(world.storage.index().usage().oldest_end, end);
     }
+}
+
+#[test]
+fn merged_parts_fit_into_the_free_space_of_a_small_disk() {
+    let mut world = World::new(|_| {});
+    for _ in 0..50 {
+        world.work(1);
+    }
+    let parts = world.storage.shared.snapshot().unwrap().parts;
+    assert!(parts.len() < 25);
+    assert!(parts.iter().all(|it| it.part.bytes < world.disk / 10));
 }
