@@ -320,8 +320,13 @@ impl ClusterView {
             known.layout = Some(layout.clone());
             let spread = layout.routing.message_partitions;
             let primary = known.own.as_mut().filter(|it| it.site != SiteRole::Standby);
-            if let Some(own) = primary.filter(|_| spread < layout.partition_count()) {
-                own.message_partitions = spread;
+            if let Some(own) = primary {
+                // An earlier layout may have been that of another cluster.
+                own.message_partitions = if spread < layout.partition_count() {
+                    spread
+                } else {
+                    0
+                };
             }
         });
     }
@@ -557,11 +562,12 @@ impl Known {
         let has_say = |node: &NodeId| self.layout.is_none() || members.contains(&node.0);
         let claims = Vec::from_iter(nodes.iter().copied().filter(|(node, _)| has_say(node)));
         let leaders = leaders(&claims);
-        // All brokers of a restored cluster tell the same.
+        // A broker without replicas may still have the layout of another cluster.
         let told = claims
             .iter()
-            .map(|(_, status)| status.message_partitions)
-            .max();
+            .map(|(_, status)| (!status.replicas.is_empty(), status.message_partitions))
+            .max()
+            .map(|(_, told)| told);
         let changed = self.layout.as_ref().filter(|it| it.version > 0);
         let routing = changed.map(|it| it.routing).unwrap_or_default();
         let spread = told

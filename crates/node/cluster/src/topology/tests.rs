@@ -103,3 +103,21 @@ fn number_of_remembered_refused_nodes_is_limited() {
     view.connected(NodeId(0), "zero:1".to_owned(), shape(1));
     assert_eq!(view.problems().len(), REFUSED_PEERS_MAX - 1);
 }
+
+#[test]
+fn layout_of_a_former_cluster_does_not_route_messages() {
+    let view = view(5);
+    view.set_layout(&Layout::round_robin(1, 3, 3).with_partitions(5), true);
+    assert_eq!(view.topology().message_partitions(), 1);
+    view.set_layout(&Layout::round_robin(5, 3, 3), true);
+    assert_eq!(view.topology().message_partitions(), 5);
+    view.connected(NodeId(1), "one:1".to_owned(), shape(5));
+    view.heard(
+        NodeId(1),
+        NodeStatus {
+            message_partitions: 1,
+            ..NodeStatus::default()
+        },
+    );
+    assert_eq!(view.topology().message_partitions(), 5);
+}
