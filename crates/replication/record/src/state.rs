@@ -56,6 +56,14 @@ pub(crate) struct State {
     pub is_current: bool,
 }
 
+/// Whether a directory was removed before the cluster began its present timeline. After a rollback
+/// it has a greater version than the cluster, but one that no member has.
+fn is_left_behind(directory: &str, its: &ClusterRecord, other: &ClusterRecord) -> bool {
+    let timelines = its.timeline.as_ref().zip(other.timeline.as_ref());
+    its.voters().all(|(_, id)| id != directory)
+        && timelines.is_some_and(|(its, other)| its.number < other.number)
+}
+
 impl State {
     pub fn record(&self) -> Option<&ClusterRecord> {
         self.durable.acceptor.chosen.as_ref()
@@ -89,6 +97,18 @@ impl State {
             let is_member = self.record().is_some() || record.is_voter(self.own.node, directory);
             if !is_member || self.is_foreign(sender) {
                 return;
+            }
+            if let Some(own) = self.record() {
+                if sender
+                    .directory
+                    .iter()
+                    .any(|id| is_left_behind(id, record, own))
+                {
+                    return;
+                }
+                if is_left_behind(directory, own, record) {
+                    self.durable.acceptor = Acceptor::default();
+                }
             }
             self.learn(record);
         }
@@ -203,6 +223,60 @@ impl State {
         match self.peers.get(&node) {
             Some(peer) => peer.is_stored && self.has_applied(node, wanted),
             None => node == self.own.node && switches::includes(&self.stored.switches, wanted),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Timeline;
+
+    fn broker(node: u32, members: u32, version: u64, number: u32) -> State {
+        let member = |id: u32| {
+            (
+                id,
+                Member {
+                    directory: Some(id.to_string()),
+                    zone: None,
+                },
+            )
+        };
+        let mut state = State {
+            own: Identity {
+                node,
+                directory: Some(node.to_string()),
+                first_members: BTreeSet::new(),
+            },
+            durable: Durable::default(),
+            stored: Durable::default(),
+            revision: 1,
+            peers: BTreeMap::new(),
+            is_current: true,
+        };
+        state.learn(&ClusterRecord {
+            version,
+            members: (0..members).map(member).collect(),
+            timeline: Some(Timeline {
+                number,
+                id: String::new(),
+            }),
+            ..ClusterRecord::default()
+        });
+        state
+    }
+
+    #[test]
+    fn only_a_removed_broker_yields_to_a_cluster_that_was_rolled_back() {
+        for (members, timeline, version) in [(1, 9, 5), (2, 9, 32), (1, 4, 32)] {
+            let (mut rolled_back, mut other) =
+                (broker(0, 1, 5, timeline), broker(1, members, 32, 4));
+            rolled_back.merge(&other.summary());
+            other.merge(&rolled_back.summary());
+            assert_eq!(
+                [rolled_back, other].map(|it| it.record().map(|it| it.version)),
+                [Some(version); 2]
+            );
         }
     }
 }
