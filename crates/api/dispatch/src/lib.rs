@@ -7,6 +7,7 @@
 pub mod batch_items;
 mod brokers;
 mod capacity;
+pub mod dependents;
 pub mod feature_gate;
 mod limits;
 mod queries;

@@ -5,18 +5,23 @@ mod checks;
 mod scope;
 
 use serde_json::{Value, json};
+use skep_dispatch::dependents::{Unknown, dependents};
 use skep_gateway::commands::batches;
+use skep_gateway::failure::Failure;
 use skep_gateway::rest::asked::Asked;
 use skep_gateway::rest::dry_runs::{DRY_RUN, is_wanted};
 use skep_gateway::rest::instances::{Mapping, Reference};
 use skep_gateway::rest::jobs::{JobChanges, changed};
 use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::search::counted;
+use skep_gateway::rest::search::{counted, other_answer};
 use skep_gateway::rest::shape::{Document, Key, answers, requests};
 use skep_protocol::values::{
-    BatchOperationCreation, BatchOperationType, HistoryDeletion, MappingInstruction,
+    BatchOperationCreation, BatchOperationType, Dependents, HistoryDeletion, MappingInstruction,
 };
-use skep_protocol::{BatchOperationLifecycleManagementIntent, Tenant};
+use skep_protocol::{
+    BatchOperationLifecycleManagementIntent, Feature, HistoryDeletionIntent, PartitionId,
+    Rejection, Tenant,
+};
 use skep_query::{Condition, Entity, Search, SearchRequest};
 
 pub use self::body::Filtered;
@@ -276,8 +281,13 @@ async fn delete(asked: Asked, sent: Reference, entity: Entity) -> Result<(), Pro
     };
     // The engine does not know what has ended, so tenant and permission are checked here.
     let indexes = asked.indexes().of_tenants();
-    let count = counted(entity, Condition::is(field, key), &["tenantId", id]);
-    let groups = match indexes.partition_of(entity, key)? {
+    let count = counted(
+        entity,
+        Condition::is(field, key),
+        &["tenantId", id, "state"],
+    );
+    let partition = indexes.partition_of(entity, key)?;
+    let groups = match partition {
         Some(partition) => indexes.count_on(partition, count).await?,
         None => Vec::new(),
     };
@@ -287,16 +297,59 @@ async fn delete(asked: Asked, sent: Reference, entity: Entity) -> Result<(), Pro
         )));
     }
     let (resource_type, permission) = kind.item_permission();
-    for group in groups {
+    for group in &groups {
         let [tenant, id] = [0, 1].map(|place| group.values[place].text().unwrap_or_default());
         asked.caller.require(resource_type, permission, id)?;
         terms.tenant = Tenant::parse(tenant).unwrap_or_default();
     }
     terms.rights = None;
-    let deletion = HistoryDeletion {
+    let mut deletion = HistoryDeletion {
         resource_key: key,
         is_decision,
-        is_definition: false,
+        ..HistoryDeletion::default()
     };
+    let cascades = asked
+        .gateway
+        .brokers
+        .feature_level()
+        .supports(Feature::CascadingDeletion);
+    if let Some(partition) = partition.filter(|_| cascades && !is_decision) {
+        let is_running = groups
+            .iter()
+            .any(|it| matches!(it.values[2].text(), Some("ACTIVE" | "SUSPENDED")));
+        let found = match is_running {
+            true => Some(Dependents {
+                is_running,
+                ..Dependents::default()
+            }),
+            false => dependents_of(&asked, partition, key).await?,
+        };
+        deletion.dependents = found.map(Box::new);
+    }
     Ok(batches::delete_history(&asked.gateway, deletion, terms).await?)
+}
+
+async fn dependents_of(
+    asked: &Asked,
+    partition: PartitionId,
+    key: i64,
+) -> Result<Option<Dependents>, Problem> {
+    let indexes = &asked.indexes().of_tenants();
+    match dependents(&[key], |question| async move {
+        indexes.ask(partition, &question).await
+    })
+    .await
+    {
+        Ok(mut found) => Ok(found.remove(&key)),
+        Err(Unknown::Query(problem)) => Err(problem),
+        Err(Unknown::OtherAnswer) => Err(other_answer()),
+        Err(Unknown::TooMany) => Err(Failure::Rejected {
+            intent: HistoryDeletionIntent::Delete.into(),
+            rejection: Rejection::invalid_state(format!(
+                "Expected to delete process instance with key '{key}' from history, but {}",
+                Unknown::<&str>::TooMany
+            )),
+        }
+        .into()),
+    }
 }

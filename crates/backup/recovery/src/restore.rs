@@ -492,7 +492,9 @@ impl Filling<'_> {
                 hidden_variables: &index.hidden_variables,
                 journal: self.journal(manifest.identity.partition),
             };
-            given.fill(self.staging, self.store, &self.options).await
+            let mut options = self.options.clone();
+            options.local.index = Some(index.directory.join(format!("partition-{partition}")));
+            given.fill(self.staging, self.store, &options).await
         }));
         Ok(first_failure(restored.await)?
             .into_iter()

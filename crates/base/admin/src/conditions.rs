@@ -98,6 +98,8 @@ kinds! {
         "Check the index's volume and its free space. It tries again by itself; searches lack new work meanwhile.";
     HistoryShort, "HISTORY_SHORT", Warning,
         "Provide that, or lower zeebe.broker.index.retention.minimumAge. The PostgreSQL and OpenSearch exporters can keep a longer history.";
+    ErasureDelayed, "ERASURE_DELAYED", Notice,
+        "Remove that obstacle. Replacing the broker, or a restore of a newer backup, also gives it new files.";
     HistoryTruncated, "HISTORY_TRUNCATED", Notice,
         "Check that instance for a loop. Its execution and its current variables are not affected.";
     HistoryNotBackedUp, "HISTORY_NOT_BACKED_UP", Notice,

@@ -113,8 +113,12 @@ features! {
     RoutedBusinessIds = V5,
     /// The layouts of a cluster in its backup store.
     StoredLayouts = V5,
-/// The ownership state in the cluster record.
-RecordedOwnership = V5,
+    /// The ownership state in the cluster record.
+    RecordedOwnership = V5,
+    /// Segments in the index.
+    HistorySegments = V5,
+    /// Deletions of history that include called instances and messages.
+    CascadingDeletion = V5,
 }
 
 impl FeatureLevel {

@@ -72,6 +72,9 @@ fn level_of_fields(value: &RecordValue) -> FeatureLevel {
         RecordValue::ResourceDeletion(deletion) if deletion.resource_id.is_some() => {
             Feature::FullerRecords.level()
         }
+        RecordValue::HistoryDeletion(deletion) if deletion.dependents.is_some() => {
+            Feature::CascadingDeletion.level()
+        }
         RecordValue::JobBatch(batch) if !batch.held.is_empty() => FeatureLevel::V4,
         RecordValue::Message(message) if message.is_consumed => FeatureLevel::V4,
         _ if has_trace_parent(value) => Feature::Traces.level(),

@@ -73,6 +73,21 @@ impl Disk for Real {
     }
 }
 
+/// Gives a file that never changes a second name, or a copy on another file system. The caller syncs
+/// the directory. After an error, nothing was created.
+pub fn link_or_copy(from: &Path, to: &Path) -> io::Result<()> {
+    let created = match std::fs::hard_link(from, to) {
+        Err(error) if error.kind() == io::ErrorKind::CrossesDevices => {
+            std::fs::copy(from, to).map(drop)
+        }
+        Err(error) => return Err(error),
+        linked => linked,
+    };
+    created
+        .and_then(|()| File::open(to)?.sync_all())
+        .inspect_err(|_| drop(std::fs::remove_file(to)))
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;

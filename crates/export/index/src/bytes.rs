@@ -1,5 +1,10 @@
 //! Reads and writes numbers and texts in files. Every length is checked before it is used.
 
+use std::cell::RefCell;
+
+use zstd::bulk::Decompressor;
+use zstd::zstd_safe::get_frame_content_size;
+
 /// Why bytes cannot be read.
 pub type Broken = &'static str;
 
@@ -95,4 +100,17 @@ pub fn unpack(packed: &[u8], length: usize) -> Result<Vec<u8>, Broken> {
         return Err("a block has another length");
     }
     Ok(unpacked)
+}
+
+/// The same for a Zstandard frame.
+pub fn unpack_zstd(packed: &[u8], length: usize) -> Result<Vec<u8>, Broken> {
+    thread_local! {
+        static CONTEXT: RefCell<Decompressor<'static>> = RefCell::default();
+    }
+    if get_frame_content_size(packed).ok().flatten() != Some(length as u64) {
+        return Err("a block has another length");
+    }
+    CONTEXT
+        .with_borrow_mut(|it| it.decompress(packed, length))
+        .map_err(|_| "a block cannot be unpacked")
 }

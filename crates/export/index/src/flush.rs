@@ -50,7 +50,7 @@ pub fn write_part(path: &Path, snapshot: &Snapshot) -> Result<(), IndexError> {
             tallies: None,
         });
     }
-    part.finish()
+    part.finish().map(drop)
 }
 
 /// For each column, the bits in which any row differs from the first.

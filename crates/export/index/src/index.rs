@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use skep_governor::Hurry;
 use skep_protocol::Position;
-use skep_query::{Answer, Question};
+use skep_query::{Answer, Entity, Question, TombstoneColumn};
 
 use crate::export::{Changes, Epochs};
 use crate::limits::SEARCHES;
@@ -94,6 +94,20 @@ impl Index {
     /// What retention has found in its last round.
     pub fn usage(&self) -> Usage {
         self.shared.lock().usage
+    }
+
+    /// The position of the last deletion of history that the files know of.
+    pub fn last_deletion(&self) -> Option<Position> {
+        let state = self.shared.lock();
+        let tables = state
+            .rows
+            .parts()
+            .iter()
+            .filter_map(|live| live.part.table(Entity::Tombstone));
+        let stamps = tables.flat_map(|it| {
+            (0..it.blocks()).map(|block| it.summary(TombstoneColumn::Stamp.into(), block).max)
+        });
+        stamps.max().map(Position)
     }
 
     /// Numbers for metrics.

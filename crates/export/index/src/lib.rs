@@ -20,6 +20,7 @@ mod progress;
 mod retention;
 mod rows;
 mod search;
+mod segments;
 mod settings;
 mod snapshot;
 mod storage;
@@ -29,7 +30,9 @@ mod writer;
 pub use error::IndexError;
 pub use fold::Folder;
 pub use index::{Index, Statistics};
-pub use pinned::{PinnedFile, pin, pinned_files, pinned_mark};
+pub use pinned::{
+    PinnedFile, link_segment, pin, pinned_files, pinned_mark, seal_pinned, segment_files,
+};
 pub use retention::{Needs, Shortfall, Usage};
 pub use rows::{Row, Rows};
 pub use settings::{Resources, Retention, RetentionRule, Settings};

@@ -80,6 +80,33 @@ pub const MERGED_BYTES: u64 = 512 << 20;
 /// Rows of all parts that are merged, for the same reason, and for the memory of the merge.
 pub const MERGED_ROWS: u64 = 4 << 20;
 
+/// Bytes of a text that weigh as much as a row.
+pub const WEIGHT_BYTES: usize = 256;
+
+/// The weight of a full segment. One has at most four times as much, which bounds it like a merge.
+pub const SEGMENT_WEIGHT: u64 = if cfg!(test) { 1 << 10 } else { 1 << 20 };
+
+/// The weight of the newest history that is not sealed: about that of a file's directory.
+pub const UNSEALED_WEIGHT: u64 = 256;
+
+/// Less history, about a megabyte, would only grow if it were divided into files.
+pub const SMALL_WEIGHT: u64 = if cfg!(test) { 0 } else { 4_096 };
+
+/// A round leaves one in so many parts of the new history to the next, to write few small segments.
+pub const SEALED_SHARE: u64 = 8;
+
+/// A retention period has at least so many segments, which bounds the space of a partly expired one.
+pub const SEGMENTS_PER_AGE: u32 = 10;
+
+/// Instances and other dated rows that one plan for segments covers: about 50 MB of memory.
+pub const SURVEYED: usize = if cfg!(test) { 500 } else { 1 << 18 };
+
+/// A backup seals its index first, unless only one in so many bytes is outside of segments.
+pub const UNSEALED_SHARE: u64 = 50;
+
+/// Rounds of retention between two erasures, so that many deletions share one rewrite of a file.
+pub const ERASURE_ROUNDS: u32 = 10;
+
 /// Instances whose rows are marked as dead at once: it bounds memory.
 pub const EXPIRED: usize = 1 << 20;
 

@@ -11,9 +11,11 @@ use crate::dead::{Dead, Mask};
 use crate::export::{Coverage, Epochs};
 use crate::memory::NULL;
 use crate::part::BLOCK_ROWS;
+use crate::segments::{Segment, Span};
 
 const MAGIC: &[u8; 8] = b"SKEPIDM\n";
-const VERSION: u32 = 1;
+/// A manifest without segments has version 1, which every release reads.
+const VERSION: u32 = 2;
 /// Magic, version and length before the packed bytes, and the checksum behind them.
 const FRAME_BYTES: usize = 24;
 const MASK_BYTES: usize = BLOCK_ROWS / 8;
@@ -23,6 +25,7 @@ const COMPLETE_AFTER: &str = "#complete-after";
 const ESTIMATE: &str = "#estimate";
 const EPOCHS: &str = "#epochs";
 const WAITS: &str = "#waits";
+const DELETIONS: &str = "#deletions";
 
 /// A part in a manifest.
 #[derive(Debug, Clone, Default)]
@@ -31,6 +34,10 @@ pub struct ListedPart {
     pub number: u64,
     /// Its dead rows, by entity.
     pub dead: Vec<Dead>,
+    /// Present if it is sealed history.
+    pub segment: Option<Segment>,
+    /// Whether it has bytes that a user has deleted.
+    pub has_deletions: bool,
 }
 
 /// The content of a manifest.
@@ -85,6 +92,9 @@ impl Manifest {
         coverage.extend((!self.coverage.lacks_waits).then_some((WAITS, None)));
         let epochs = self.coverage.epochs.to_numbers();
         coverage.extend(epochs.into_iter().map(|number| (EPOCHS, Some(number))));
+        let with_deletions = self.parts.iter().filter(|part| part.has_deletions);
+        coverage.extend(with_deletions.map(|part| (DELETIONS, Some(part.number as i64))));
+        let has_segments = self.parts.iter().any(|part| part.segment.is_some());
         put_length(&mut body, coverage.len() + Entity::ALL.len());
         for (name, value) in coverage {
             put_text(&mut body, name);
@@ -97,6 +107,9 @@ impl Manifest {
         put_length(&mut body, self.parts.len());
         for part in &self.parts {
             body.extend_from_slice(&part.number.to_le_bytes());
+            if has_segments {
+                put_segment(&mut body, part.segment);
+            }
             let with_dead = || {
                 Entity::ALL
                     .iter()
@@ -116,7 +129,7 @@ impl Manifest {
         }
         let mut file = Vec::new();
         file.extend_from_slice(MAGIC);
-        file.extend_from_slice(&VERSION.to_le_bytes());
+        file.extend_from_slice(&if has_segments { VERSION } else { 1 }.to_le_bytes());
         file.extend_from_slice(&(body.len() as u64).to_le_bytes());
         file.extend_from_slice(&lz4_flex::block::compress(&body));
         file.extend_from_slice(&crc32c::crc32c(&file).to_le_bytes());
@@ -135,21 +148,22 @@ impl Manifest {
         if content.take(8)? != MAGIC {
             return Err("it is no manifest of an index");
         }
-        if content.u32()? != VERSION {
+        let version = content.u32()?;
+        if !(1..=VERSION).contains(&version) {
             return Err("a newer version has written it");
         }
         let length = usize::try_from(content.u64()?).map_err(|_| "it is too long")?;
         let body = unpack(content.0, length)?;
         let mut body = Bytes(&body);
-        let mut coverage = Coverage::default();
+        let (mut coverage, mut with_deletions) = (Coverage::default(), Vec::new());
         let mut manifest = Manifest {
             generation: body.u64()?,
             index: body.u64()?,
             next_part: body.u64()?,
             position: body.i64()?,
-            highest: highest(&mut body, &mut coverage)?,
+            highest: highest(&mut body, &mut coverage, &mut with_deletions)?,
             coverage,
-            parts: body.list(12, part)?,
+            parts: body.list(12, |body| part(body, version, &with_deletions))?,
         };
         body.end()?;
         manifest
@@ -174,7 +188,11 @@ impl Manifest {
     }
 }
 
-fn highest(body: &mut Bytes<'_>, coverage: &mut Coverage) -> Result<Vec<i64>, Broken> {
+fn highest(
+    body: &mut Bytes<'_>,
+    coverage: &mut Coverage,
+    with_deletions: &mut Vec<u64>,
+) -> Result<Vec<i64>, Broken> {
     let mut highest = vec![NULL; Entity::ALL.len()];
     let in_file = body.list(12, |body| Ok((body.text()?, body.i64()?)))?;
     coverage.lacks_waits = in_file.iter().all(|(name, _)| *name != WAITS);
@@ -187,13 +205,39 @@ fn highest(body: &mut Bytes<'_>, coverage: &mut Coverage) -> Result<Vec<i64>, Br
             coverage.complete_after = Some(key);
         } else if name == ESTIMATE && key != NULL {
             coverage.estimate = Some(key);
+        } else if name == DELETIONS {
+            with_deletions.push(key as u64);
         }
     }
     Ok(highest)
 }
 
-fn part(body: &mut Bytes<'_>) -> Result<ListedPart, Broken> {
+fn put_segment(body: &mut Vec<u8>, segment: Option<Segment>) {
+    body.push(u8::from(segment.is_some()));
+    if let Some(Segment { span, digest }) = segment {
+        for number in [span.first, span.last, span.weight as i64] {
+            body.extend_from_slice(&number.to_le_bytes());
+        }
+        body.extend_from_slice(&digest.to_le_bytes());
+    }
+}
+
+fn segment(body: &mut Bytes<'_>) -> Result<Segment, Broken> {
+    Ok(Segment {
+        span: Span {
+            first: body.i64()?,
+            last: body.i64()?,
+            weight: body.u64()?,
+        },
+        digest: u128::from(body.u64()?) | u128::from(body.u64()?) << 64,
+    })
+}
+
+fn part(body: &mut Bytes<'_>, version: u32, with_deletions: &[u64]) -> Result<ListedPart, Broken> {
     let number = body.u64()?;
+    let segment = (version > 1 && body.u8()? != 0)
+        .then(|| segment(body))
+        .transpose()?;
     let mut by_entity = vec![Dead::default(); Entity::ALL.len()];
     let in_file = body.list(8, |body| {
         let name = body.text()?;
@@ -221,5 +265,7 @@ fn part(body: &mut Bytes<'_>) -> Result<ListedPart, Broken> {
     Ok(ListedPart {
         number,
         dead: by_entity,
+        segment,
+        has_deletions: with_deletions.contains(&number),
     })
 }

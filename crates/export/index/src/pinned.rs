@@ -4,15 +4,21 @@
 //! **Invariant**: its files are links to those of the running index, which never change, so they
 //! take no time to make, and no room until a merge or retention removes the originals.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+use std::time::Instant;
 
 use skep_exporter::Mark;
 
-use crate::IndexError;
 use crate::bytes::Bytes;
+use crate::limits::UNSEALED_SHARE;
 use crate::manifest::{self, Manifest};
+use crate::part::Part;
+use crate::segments::{Extent, Segment, plan, seal};
+use crate::{IndexError, Settings, Storage};
 
 /// Offset, length and checksum of a part's directory, and their own checksum.
 const PART_END_BYTES: u64 = 24;
@@ -39,7 +45,7 @@ pub fn pin(index: &Path, mark: Mark, directory: &Path) -> Result<(), IndexError>
     }
     std::fs::create_dir_all(directory).map_err(IndexError::file("create", directory))?;
     let parts = manifest.parts.iter();
-    let parts = parts.map(|part| index.join(part_name(part.number)));
+    let parts = parts.map(|part| index.join(part_name(part.number, part.segment)));
     for file in parts.chain([path]) {
         let link = directory.join(file.file_name().unwrap_or_default());
         std::fs::hard_link(&file, &link).map_err(IndexError::file("link", &file))?;
@@ -51,7 +57,12 @@ pub fn pin(index: &Path, mark: Mark, directory: &Path) -> Result<(), IndexError>
 pub fn pinned_files(directory: &Path) -> Result<Vec<PinnedFile>, IndexError> {
     let (_, manifest) = newest(directory)?;
     let parts = manifest.parts.iter();
-    let parts = parts.map(|part| part_file(&directory.join(part_name(part.number))));
+    let parts = parts.map(|part| {
+        part_file(
+            &directory.join(part_name(part.number, part.segment)),
+            part.segment,
+        )
+    });
     let mut files = parts.collect::<Result<Vec<_>, _>>()?;
     let path = manifest::path(directory, manifest.generation);
     let summary = std::fs::read(&path).map_err(IndexError::file("read", &path))?;
@@ -68,9 +79,86 @@ pub fn pinned_mark(directory: &Path) -> Result<Mark, IndexError> {
     newest(directory).map(|(mark, _)| mark)
 }
 
-/// The name of the part with this number.
-pub fn part_name(number: u64) -> String {
-    format!("part-{number:016x}")
+/// Seals the history of a pinned index that has ended by `now`, so that it has the segments of any
+/// other replica at its position. After an error, or at the deadline, it is unchanged.
+pub fn seal_pinned(
+    directory: &Path,
+    settings: Settings,
+    now: i64,
+    deadline: Instant,
+) -> Result<(), IndexError> {
+    // Bounds memory, and keeps two attempts at one backup apart.
+    static TURN: Mutex<()> = Mutex::new(());
+    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+    let (mark, manifest) = newest(directory)?;
+    let (mut all, mut unsealed) = (0, 0);
+    for part in &manifest.parts {
+        let path = directory.join(part_name(part.number, part.segment));
+        let bytes = path
+            .metadata()
+            .map_err(IndexError::file("read", &path))?
+            .len();
+        all += bytes;
+        unsealed += if part.segment.is_none() { bytes } else { 0 };
+    }
+    if unsealed <= all / UNSEALED_SHARE {
+        return Ok(());
+    }
+    let mut storage = Storage::new(directory, settings)?;
+    storage.shared.deadline.get_or_init(|| deadline);
+    storage.open(Some(mark))?;
+    match seal_all(&mut storage, now) {
+        Ok(sealed) => storage.acknowledged(sealed),
+        Err(error) => storage.open(Some(mark)).and(Err(error)),
+    }
+}
+
+fn seal_all(storage: &mut Storage, now: i64) -> Result<Mark, IndexError> {
+    let missing = plan(&storage.shared, now, Extent::All)?;
+    let parts = || storage.shared.lock().rows.parts().clone();
+    let before = parts();
+    for span in missing {
+        seal(&storage.shared, span)?;
+    }
+    // Other merges would only replace files that the store has.
+    for live in parts() {
+        let has_given = before
+            .iter()
+            .any(|it| it.part.number == live.part.number && it.rows() != live.rows());
+        if has_given && live.dead_bytes() * 3 > live.part.bytes {
+            crate::merge::rewrite(&storage.shared, live.part.number)?;
+        }
+    }
+    storage.flush()
+}
+
+/// The name of a part. That of a segment ends with its digest.
+pub fn part_name(number: u64, segment: Option<Segment>) -> String {
+    match segment {
+        Some(Segment { digest, .. }) => format!("part-{number:016x}-{digest:032x}"),
+        None => format!("part-{number:016x}"),
+    }
+}
+
+fn digest_in(name: &str) -> Option<u128> {
+    u128::from_str_radix(name.split('-').nth(2)?, 16).ok()
+}
+
+/// The segments in a directory, by digest.
+pub fn segment_files(directory: &Path) -> BTreeMap<u128, PathBuf> {
+    let files = std::fs::read_dir(directory).into_iter().flatten().flatten();
+    files
+        .filter_map(|file| Some((digest_in(file.file_name().to_str()?)?, file.path())))
+        .collect()
+}
+
+/// Creates a file from an intact one of these segments, if its name has the same digest.
+pub fn link_segment(segments: &BTreeMap<u128, PathBuf>, to: &Path) -> bool {
+    let digest = to.file_name().and_then(|name| digest_in(name.to_str()?));
+    let Some(from) = digest.and_then(|digest| segments.get(&digest)) else {
+        return false;
+    };
+    Part::verify(from) == digest && skep_system::durable::link_or_copy(from, to).is_ok()
 }
 
 fn newest(directory: &Path) -> Result<(Mark, Manifest), IndexError> {
@@ -90,7 +178,7 @@ fn newest(directory: &Path) -> Result<(Mark, Manifest), IndexError> {
     Ok((Mark([manifest.generation, manifest.index, 0]), manifest))
 }
 
-fn part_file(path: &Path) -> Result<PinnedFile, IndexError> {
+fn part_file(path: &Path, segment: Option<Segment>) -> Result<PinnedFile, IndexError> {
     let failed = || IndexError::file("read", path);
     let file = File::open(path).map_err(failed())?;
     let bytes = file.metadata().map_err(failed())?.len();
@@ -102,6 +190,14 @@ fn part_file(path: &Path) -> Result<PinnedFile, IndexError> {
     let begins_at = begins_at.map_err(|what| IndexError::damaged(path, what))?;
     if crc32c::crc32c(content).to_le_bytes() != checksum || begins_at > ends_at {
         return Err(IndexError::damaged(path, "its end is damaged"));
+    }
+    if let Some(segment) = segment {
+        // The directories of all segments would not fit into memory.
+        return Ok(PinnedFile {
+            path: path.to_owned(),
+            bytes,
+            summary: segment.digest.to_be_bytes().to_vec(),
+        });
     }
     let mut summary = vec![0; (bytes - begins_at) as usize];
     let read = file.read_exact_at(&mut summary, begins_at);

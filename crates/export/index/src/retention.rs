@@ -67,6 +67,14 @@ pub fn of_instances() -> impl Iterator<Item = (Entity, Column)> {
     entities.filter_map(|entity| Some((entity, entity.schema().column(INSTANCE)?)))
 }
 
+/// The columns by which rows belong to one of this entity, itself included.
+pub fn belonging_to(owner: Entity) -> Vec<(Entity, Column)> {
+    match owner {
+        Entity::ProcessInstance => of_instances().collect(),
+        _ => vec![(owner, Column::KEY)],
+    }
+}
+
 /// One round of retention. `now` is in epoch milliseconds.
 pub fn expire(shared: &Shared, now: i64) -> Result<(), IndexError> {
     let retention = &shared.settings.retention;
@@ -74,7 +82,14 @@ pub fn expire(shared: &Shared, now: i64) -> Result<(), IndexError> {
     while expire_some(shared, &old, end, shared.settings.hold.get().0)? {}
     fit(shared, &Capacity::measure(shared)?, now)?;
     let oldest_end = oldest_end(&view(shared).0)?;
-    shared.lock().usage.oldest_end = oldest_end;
+    let ages = retention
+        .rules
+        .iter()
+        .map(|rule| rule.age)
+        .chain([retention.age]);
+    let mut state = shared.lock();
+    state.usage.oldest_end = oldest_end;
+    state.cutoffs = ages.map(|age| since(now, age)).collect();
     Ok(())
 }
 

@@ -7,7 +7,7 @@ use skep_query::{Column, Entity};
 use crate::IndexError;
 use crate::memory::{NULL, Table, TextWriter};
 use crate::part::Part;
-use crate::retention::{Dying, dying_with, of_instances};
+use crate::retention::{Dying, belonging_to, dying_with};
 use crate::search::Source;
 use crate::snapshot::{LivePart, Snapshot};
 
@@ -23,8 +23,8 @@ pub struct Rows {
     highest: Vec<i64>,
     /// Whether rows in memory or dead ones in parts are in no manifest yet.
     is_changed: bool,
-    /// Process instances whose rows are to be deleted, all at once since that takes time.
-    forgotten: Vec<i64>,
+    /// Keys of the rows that are to be erased, all at once since that takes time.
+    forgotten: Vec<(Entity, i64)>,
     /// The position that changed rows get.
     position: Option<i64>,
     /// By entity, whether its rows have a position.
@@ -229,6 +229,25 @@ impl Rows {
         self.is_changed = true;
     }
 
+    /// Reads one number of a row, without copying the row into memory.
+    pub(crate) fn peek_number(
+        &mut self,
+        entity: Entity,
+        key: i64,
+        column: Column,
+    ) -> Result<Option<i64>, IndexError> {
+        if self.tables[entity as usize].find(key).is_some() {
+            return Ok(self.get(entity, key)?.and_then(|row| row.number(column)));
+        }
+        for live in self.parts.iter().rev() {
+            if let Some((block, row)) = live.find(entity, key)? {
+                let number = live.part.numbers(entity, column, block)?.get(row);
+                return Ok((number != NULL).then_some(number));
+            }
+        }
+        Ok(None)
+    }
+
     /// Reads one text of a row, without copying the row into memory.
     pub(crate) fn peek(
         &mut self,
@@ -251,18 +270,33 @@ impl Rows {
 
     /// Deletes everything that belongs to an ended process instance, as if it had ended long ago.
     pub fn forget_instance(&mut self, process_instance: i64) {
-        self.is_changed = true;
-        self.forgotten.push(process_instance);
+        self.erase(Entity::ProcessInstance, process_instance);
     }
 
-    /// Deletes the rows of forgotten instances, before somebody else sees them.
+    /// Deletes a row with all that belongs to it, and has its bytes removed from the files.
+    pub(crate) fn erase(&mut self, entity: Entity, key: i64) {
+        self.is_changed = true;
+        self.forgotten.push((entity, key));
+    }
+
+    /// Deletes the rows that are to be erased, before somebody else sees them.
     pub(crate) fn forget(&mut self) -> Result<(), IndexError> {
-        if self.forgotten.is_empty() {
-            return Ok(());
+        while let Some(&(owner, _)) = self.forgotten.first() {
+            let mut keys = Vec::from_iter(
+                self.forgotten
+                    .iter()
+                    .filter(|it| it.0 == owner)
+                    .map(|it| it.1),
+            );
+            keys.sort_unstable();
+            self.forget_all(owner, &keys)?;
+            self.forgotten.retain(|it| it.0 != owner);
         }
-        let mut forgotten = std::mem::take(&mut self.forgotten);
-        forgotten.sort_unstable();
-        for (entity, column) in of_instances() {
+        Ok(())
+    }
+
+    fn forget_all(&mut self, owner: Entity, forgotten: &[i64]) -> Result<(), IndexError> {
+        for (entity, column) in belonging_to(owner) {
             let table = &mut self.tables[entity as usize];
             let rows = table.view().rows();
             let theirs =
@@ -272,13 +306,21 @@ impl Rows {
                 table.delete(key);
             }
         }
-        let dying = match dying_with(&self.parts, of_instances(), &forgotten, || Ok(())) {
-            Ok(dying) => dying,
-            Err(error) => {
-                self.forgotten = forgotten;
-                return Err(error);
-            }
-        };
+        // Dead rows have earlier versions and copies.
+        let none = Arc::new(vec![Default::default(); Entity::ALL.len()]);
+        let whole = self.parts.iter().map(|live| LivePart {
+            dead: Arc::clone(&none),
+            ..live.clone()
+        });
+        let dying = dying_with(
+            &Vec::from_iter(whole),
+            belonging_to(owner),
+            forgotten,
+            || Ok(()),
+        )?;
+        for live in &mut self.parts {
+            live.deletions += u64::from(dying.iter().any(|it| it.part == live.part.number));
+        }
         self.mark_dead(dying);
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! What can be set.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use skep_config::{BrokerConfig, IndexConfig};
@@ -37,6 +37,8 @@ pub struct Settings {
     pub indexes: Arc<AtomicU64>,
     /// Says whether the time can be trusted for retention.
     pub clock: Arc<ClusterClock>,
+    /// Whether the feature level allows segments.
+    pub seals: Arc<AtomicBool>,
 }
 
 /// What bounds the indexes of a broker that has no size limit.
@@ -89,6 +91,7 @@ impl Settings {
             }),
             indexes: Arc::new(AtomicU64::new(indexes as u64)),
             clock: Arc::default(),
+            seals: Arc::default(),
             memory_bytes: share(limits::MEMORY_BYTES),
             cache_bytes: share(limits::CACHE_BYTES),
         }
@@ -106,6 +109,7 @@ impl Default for Settings {
             resources: None,
             indexes: Arc::default(),
             clock: Arc::default(),
+            seals: Arc::default(),
         }
     }
 }

@@ -8,6 +8,7 @@ use crate::IndexError;
 use crate::dead::Dead;
 use crate::memory::{NULL, Texts, View};
 use crate::part::{Numbers, Part};
+use crate::segments::Segment;
 
 /// A part with its dead rows.
 #[derive(Debug, Clone)]
@@ -16,6 +17,10 @@ pub struct LivePart {
     pub part: Arc<Part>,
     /// Its dead rows, by entity.
     pub dead: Arc<Vec<Dead>>,
+    /// Present if it is sealed history.
+    pub segment: Option<Segment>,
+    /// Counts the deletions by users whose bytes are still in the file.
+    pub deletions: u64,
 }
 
 impl LivePart {

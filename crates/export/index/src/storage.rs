@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use skep_exporter::{Election, Mark};
 use skep_governor::{Awaited, work_for};
@@ -25,6 +25,7 @@ use crate::part::{Cache, Part};
 use crate::pinned::part_name;
 use crate::progress::Progress;
 use crate::retention::Usage;
+use crate::segments::Segment;
 use crate::snapshot::{LivePart, Snapshot};
 use crate::upkeep::{Bell, Upkeep};
 use crate::{Index, IndexError, Rows, Settings};
@@ -42,6 +43,8 @@ pub struct Shared {
     pub progress: Progress,
     /// Whether the index is being closed, which ends a merge.
     pub is_closed: AtomicBool,
+    /// When a merge ends likewise.
+    pub deadline: OnceLock<Instant>,
     /// Wakes who merges.
     pub bell: Bell,
     /// How much time a flush may take.
@@ -67,6 +70,8 @@ pub struct State {
     pub coverage: Coverage,
     /// What retention has last found.
     pub usage: Usage,
+    /// For each retention period, the time up to which history has expired.
+    pub cutoffs: Vec<i64>,
     /// The end of the last batch, unless the rows have a part of the next one.
     boundary: Option<Position>,
     /// Number of exporters that wait for the end of a batch.
@@ -115,21 +120,32 @@ impl Shared {
     }
 
     /// Where the part with this number is.
-    pub fn part_path(&self, number: u64) -> PathBuf {
-        self.directory.join(part_name(number))
+    pub fn part_path(&self, number: u64, segment: Option<Segment>) -> PathBuf {
+        self.directory.join(part_name(number, segment))
     }
 
     /// Ends work that can wait if the index is being closed.
     pub fn check_open(&self) -> Result<(), IndexError> {
-        match self.is_closed.load(Ordering::Relaxed) {
+        let is_late = self.deadline.get().is_some_and(|it| Instant::now() >= *it);
+        match self.is_closed.load(Ordering::Relaxed) || is_late {
             true => Err(IndexError::Closed),
             false => Ok(()),
         }
     }
 
     /// Opens a part.
-    pub fn open_part(&self, number: u64) -> Result<Part, IndexError> {
-        Part::open(&self.part_path(number), number, Arc::clone(&self.cache))
+    pub fn open_part(&self, number: u64, segment: Option<Segment>) -> Result<LivePart, IndexError> {
+        let part = Part::open(
+            &self.part_path(number, segment),
+            number,
+            Arc::clone(&self.cache),
+        )?;
+        Ok(LivePart {
+            part: Arc::new(part),
+            dead: Arc::new(vec![Default::default(); Entity::ALL.len()]),
+            segment,
+            deletions: 0,
+        })
     }
 }
 
@@ -154,6 +170,7 @@ impl Storage {
                 settings,
                 progress: Progress::default(),
                 is_closed: AtomicBool::new(false),
+                deadline: OnceLock::new(),
                 bell: Bell::default(),
                 flush_awaited: Arc::default(),
                 state: Mutex::default(),
@@ -232,8 +249,9 @@ impl Storage {
         }
         let parts = manifest.parts.iter().map(|listed| {
             Ok(LivePart {
-                part: Arc::new(self.shared.open_part(listed.number)?),
                 dead: Arc::new(listed.dead.clone()),
+                deletions: u64::from(listed.has_deletions),
+                ..self.shared.open_part(listed.number, listed.segment)?
             })
         });
         let parts = parts.collect::<Result<_, IndexError>>()?;
@@ -320,11 +338,8 @@ impl Storage {
         };
         let mut part = None;
         if !is_empty {
-            write_part(&self.shared.part_path(number), &snapshot)?;
-            part = Some(LivePart {
-                part: Arc::new(self.shared.open_part(number)?),
-                dead: Arc::new(vec![Default::default(); Entity::ALL.len()]),
-            });
+            write_part(&self.shared.part_path(number, None), &snapshot)?;
+            part = Some(self.shared.open_part(number, None)?);
         }
         let manifest = {
             let mut state = self.shared.lock();
@@ -358,6 +373,8 @@ impl Storage {
         let parts = state.rows.parts().iter().map(|live| ListedPart {
             number: live.part.number,
             dead: live.dead.to_vec(),
+            segment: live.segment,
+            has_deletions: live.deletions > 0,
         });
         Manifest {
             generation: self.generation + 1,
@@ -398,14 +415,19 @@ impl Storage {
         for file in files.map_err(failed())? {
             let name = file.file_name();
             let name = name.to_str().and_then(|name| name.split_once('-'));
-            let number = name.and_then(|(_, number)| u64::from_str_radix(number, 16).ok());
+            let number = name
+                .and_then(|(_, number)| u64::from_str_radix(number.split('-').next()?, 16).ok());
             let is_needed = match (name, number) {
                 (Some(("part", _)), Some(number)) => is_kept(number) || current.contains(&number),
                 (Some(("manifest", _)), Some(number)) => self.kept.contains_key(&number),
                 _ => false,
             };
-            if !is_needed {
-                std::fs::remove_file(file.path()).map_err(failed())?;
+            // A merge that fails removes its own file.
+            if !is_needed
+                && let Err(error) = std::fs::remove_file(file.path())
+                && error.kind() != io::ErrorKind::NotFound
+            {
+                return Err(failed()(error));
             }
         }
         Ok(())

@@ -1,5 +1,7 @@
-//! What is done beside the records, on a thread of its own: retention and merges.
+//! What is done beside the records, on a thread of its own: retention, sealing, erasure and merges.
 
+use std::cell::RefCell;
+use std::collections::VecDeque;
 use std::io;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
@@ -10,9 +12,10 @@ use skep_governor::Kind;
 use tracing::warn;
 
 use crate::IndexError;
-use crate::limits::UPKEEP;
-use crate::merge::merge;
+use crate::limits::{ERASURE_ROUNDS, SEGMENT_WEIGHT, UPKEEP};
+use crate::merge::{merge, rewrite};
 use crate::retention::expire;
+use crate::segments::{Extent, Span, plan, seal};
 use crate::storage::Shared;
 
 /// The thread gets processor time that nobody else wants.
@@ -59,14 +62,14 @@ impl Upkeep {
         let thread = std::thread::Builder::new().name("index-upkeep".to_owned());
         let thread = thread.spawn(move || {
             skep_governor::lower_thread_priority(NICENESS);
-            let mut expired_at = None;
+            let (mut expired_at, agenda) = (None, RefCell::default());
             while its_own.check_open().is_ok() {
                 if its_own.settings.clock.is_pending() {
                     its_own.bell.wait(CLOCK_PAUSE);
                     continue;
                 }
                 let working = skep_governor::work(Kind::Index);
-                if let Err(error) = work(&its_own, &mut expired_at) {
+                if let Err(error) = work(&its_own, &mut expired_at, &agenda) {
                     failed(&its_own, &error);
                 }
                 drop(working);
@@ -91,8 +94,90 @@ impl Drop for Upkeep {
     }
 }
 
+/// The files that are yet to be written.
+#[derive(Default)]
+pub struct Agenda {
+    segments: VecDeque<Span>,
+    /// The weight that was sealed since merges have last freed the space of its sources.
+    sealed: u64,
+    /// The same since the last plan.
+    planned: u64,
+    /// The time of the round, if it seals.
+    plan_at: Option<i64>,
+    /// Parts with deletions are rewritten if their number is lower.
+    erase_below: u64,
+    rounds_until_erasure: u32,
+}
+
+impl Agenda {
+    /// Begins a round.
+    pub fn round(&mut self, shared: &Shared, now: i64) {
+        self.plan_at = shared.settings.seals.load(Ordering::Relaxed).then_some(now);
+        self.planned = SEGMENT_WEIGHT;
+        self.rounds_until_erasure = self.rounds_until_erasure.saturating_sub(1);
+        let state = shared.lock();
+        if self.rounds_until_erasure == 0
+            && state.rows.parts().iter().any(|live| live.deletions > 0)
+        {
+            (self.erase_below, self.rounds_until_erasure) = (state.next_part, ERASURE_ROUNDS);
+        }
+    }
+
+    /// Writes one file; `false` if nothing is due.
+    pub fn step(&mut self, shared: &Shared) -> Result<bool, IndexError> {
+        let written = self.write(shared);
+        if let Err(error @ IndexError::File { .. }) = &written {
+            // On a full disk, a merge may still free space.
+            (self.segments, self.plan_at, self.erase_below) = Default::default();
+            failed(shared, error);
+            return merge(shared);
+        }
+        Ok(written? || merge(shared)?)
+    }
+
+    fn write(&mut self, shared: &Shared) -> Result<bool, IndexError> {
+        let deleted = shared
+            .lock()
+            .rows
+            .parts()
+            .iter()
+            .filter(|live| live.deletions > 0)
+            .map(|live| live.part.number)
+            .min();
+        match deleted.filter(|number| *number < self.erase_below) {
+            Some(number) => return rewrite(shared, number),
+            None => self.erase_below = 0,
+        }
+        if self.sealed >= SEGMENT_WEIGHT {
+            if merge(shared)? {
+                return Ok(true);
+            }
+            self.sealed = 0;
+        }
+        // After a large plan there may be more than it could cover.
+        if self.segments.is_empty()
+            && self.planned >= SEGMENT_WEIGHT
+            && let Some(now) = self.plan_at
+        {
+            (self.segments, self.planned, self.sealed) = (plan(shared, now, Extent::Most)?, 0, 0);
+        }
+        let Some(span) = self.segments.pop_front() else {
+            return Ok(false);
+        };
+        if seal(shared, span)? {
+            self.sealed += span.weight;
+            self.planned += span.weight;
+        }
+        Ok(true)
+    }
+}
+
 /// Merges as often as the thread is woken, but looks less often at what may go.
-fn work(shared: &Shared, expired_at: &mut Option<Instant>) -> Result<(), IndexError> {
+fn work(
+    shared: &Shared,
+    expired_at: &mut Option<Instant>,
+    agenda: &RefCell<Agenda>,
+) -> Result<(), IndexError> {
     let expire_all = || {
         let clock = &shared.settings.clock;
         // At time 0 nothing is old, but the size limit still holds.
@@ -101,9 +186,12 @@ fn work(shared: &Shared, expired_at: &mut Option<Instant>) -> Result<(), IndexEr
         } else {
             0
         };
+        agenda.borrow_mut().round(shared, clock.now_ms());
         expire(shared, now)
     };
-    alternate(expired_at, Instant::now, expire_all, || merge(shared))
+    alternate(expired_at, Instant::now, expire_all, || {
+        agenda.borrow_mut().step(shared)
+    })
 }
 
 /// Retention also runs between merges: if they fall behind, there is always another one.

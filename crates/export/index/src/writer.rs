@@ -52,6 +52,15 @@ impl IndexWriter {
         Ok(())
     }
 
+    /// Lets it seal history, once the feature level allows that.
+    pub fn allow_segments(&self) {
+        self.storage
+            .shared
+            .settings
+            .seals
+            .store(true, std::sync::atomic::Ordering::Relaxed);
+    }
+
     /// Whether it needs [`IndexWriter::backfill`].
     pub fn needs_backfill(&self) -> bool {
         self.storage.shared.lock().coverage.lacks_waits

@@ -164,6 +164,11 @@ impl Effects for NodeEffects {
         if level.supports(Feature::LargeEntries) {
             self.log.allow_large_entries();
         }
+        if level.supports(Feature::HistorySegments)
+            && let Some(indexes) = self.router.local.indexes.get()
+        {
+            indexes.allow_segments(self.partition);
+        }
         if level.supports(Feature::ControlFile)
             && let Some(directory) = self.upgradable_directory.take()
             && let Err(error) = skep_data_dir::consolidate(&directory)

@@ -7,6 +7,7 @@
 mod backlogs;
 mod conditions;
 mod cpu;
+mod erasure;
 pub mod history;
 pub mod metrics;
 mod pressure;
@@ -64,7 +65,8 @@ async fn observe(router: &Router, broker: Option<&BrokerParts>) {
     let local = &*router.local;
     let (mut syncs, mut pressure) = (syncs::Syncs::default(), pressure::Pressure::default());
     let (mut cpu, mut admitted) = (cpu::Cpu::new(), 0);
-    let mut findings = conditions::Findings::default();
+    let (mut findings, mut erasure) =
+        (conditions::Findings::default(), erasure::Erasure::default());
     loop {
         let now = Instant::now();
         if let Some(broker) = broker {
@@ -86,6 +88,7 @@ async fn observe(router: &Router, broker: Option<&BrokerParts>) {
                 .for_each(|one| one.inbox.admission.observe_cpu(is_saturated, led));
             pressure.throttle(local, &broker.config, &mut findings, now);
             pressure.reclaim(local, broker, now);
+            erasure.advance(local, broker, &mut findings, now);
             update_vitals(router, sync_time);
             findings.check_broker(router, &broker.config, &broker.exporters);
         }

@@ -11,16 +11,18 @@ mod items;
 use std::sync::Arc;
 use std::time::Duration;
 
+use skep_dispatch::dependents::{Unknown, dependents};
 use skep_dispatch::{BrokerError, QueryError};
 use skep_engine::tables::batch_operations::{Uncollected, uncollected};
 use skep_protocol::values::{
     BatchOperationChunk, BatchOperationError, BatchOperationItem, BatchOperationPartitionLifecycle,
+    BatchOperationType,
 };
 use skep_protocol::{
-    BatchOperationChunkIntent, BatchOperationPartitionLifecycleIntent, Command, Key, PartitionId,
-    ResponseResult,
+    BatchOperationChunkIntent, BatchOperationPartitionLifecycleIntent, Command, Feature, Key,
+    PartitionId, ResponseResult,
 };
-use skep_query::{Answer, Question};
+use skep_query::{Answer, Found, Question, Search};
 use skep_system::shutdown::{requested, unless};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -45,6 +47,8 @@ const QUERY_FAILED: &str = "QUERY_FAILED";
 trait Collecting {
     /// The batch operations without all of their items; none if this node does not lead.
     async fn uncollected(&self) -> Vec<Uncollected>;
+    /// Whether its feature level lets a deletion include dependents.
+    async fn cascades(&self) -> bool;
     /// Asks the partition's index.
     async fn search(&self, question: Question) -> Result<Answer, QueryError>;
     /// Gives the partition a command.
@@ -103,14 +107,13 @@ async fn collect(partition: &impl Collecting, operation: &Uncollected) -> Over {
     };
     let mut attempts = 0;
     loop {
-        let question = Question::Search(search.clone());
-        let found = match partition.search(question).await {
-            Ok(Answer::Found(found)) => found,
-            Ok(_) => {
-                let reason = "the index has answered another question".to_owned();
-                return give_up(partition, operation.operation, reason).await;
+        let (found, items) = match page(partition, operation, &search).await {
+            Ok(page) => page,
+            Err(Unknown::TooMany) if search.limit > 1 => {
+                search.limit = search.limit.div_ceil(8);
+                continue;
             }
-            Err(QueryError::Unavailable(_)) if attempts < ATTEMPTS_MAX => {
+            Err(Unknown::Query(QueryError::Unavailable(_))) if attempts < ATTEMPTS_MAX => {
                 attempts += 1;
                 partition.pause().await;
                 continue;
@@ -121,15 +124,44 @@ async fn collect(partition: &impl Collecting, operation: &Uncollected) -> Over {
         };
         let is_last = !found.is_cut && (found.items.len() as u64) < search.limit;
         search.after = found.items.last().map(|last| last.place.clone());
-        let items = found.items.iter();
-        let items = items.filter_map(|item| items::read(&operation.creation, item));
-        if let Err(over) = give(partition, operation.operation, items.collect(), is_last).await {
+        if let Err(over) = give(partition, operation.operation, items, is_last).await {
             return over;
         }
         if is_last {
             return Over;
         }
     }
+}
+
+/// The next rows, and their items.
+async fn page(
+    partition: &impl Collecting,
+    operation: &Uncollected,
+    search: &Search,
+) -> Result<(Found, Vec<BatchOperationItem>), Unknown<QueryError>> {
+    let Answer::Found(found) = partition
+        .search(Question::Search(search.clone()))
+        .await
+        .map_err(Unknown::Query)?
+    else {
+        return Err(Unknown::OtherAnswer);
+    };
+    let mut items = Vec::from_iter(
+        found
+            .items
+            .iter()
+            .filter_map(|item| items::read(&operation.creation, item)),
+    );
+    if operation.creation.batch_operation_type() == BatchOperationType::DeleteProcessInstance
+        && partition.cascades().await
+    {
+        let keys = Vec::from_iter(items.iter().map(|it| it.item_key));
+        let mut all = dependents(&keys, |question| partition.search(question)).await?;
+        for item in &mut items {
+            item.dependents = all.remove(&item.item_key).map(Box::new);
+        }
+    }
+    Ok((found, items))
 }
 
 async fn give(
@@ -218,6 +250,17 @@ impl Collecting for OfPartition<'_> {
 
     async fn execute(&self, command: Command) -> Result<ResponseResult, BrokerError> {
         self.local.execute(self.partition, command).await
+    }
+
+    async fn cascades(&self) -> bool {
+        let Some(replica) = self.local.partitions.get(self.partition) else {
+            return false;
+        };
+        // A replica that does not answer takes no items either.
+        let level = replica
+            .inspect(|replica| replica.bookkeeping.feature_level())
+            .await;
+        level.is_some_and(|it| it.supports(Feature::CascadingDeletion))
     }
 
     async fn pause(&self) {

@@ -93,6 +93,7 @@ struct Running {
     pins: Arc<Pins>,
     /// What row exporters keep from expiring.
     hold: Arc<Hold>,
+    seals: Arc<AtomicBool>,
     thread: Option<Thread>,
 }
 
@@ -142,7 +143,12 @@ impl Indexes {
         let shown = Arc::<Shown>::default();
         let of = (Arc::clone(&shown), Arc::clone(&backlog));
         let position = data.partition(partition.0).with_extension("indexed");
-        let pins = Pins::new(self.of_partition(partition), position, of);
+        let pins = Pins::new(
+            self.of_partition(partition),
+            position,
+            of,
+            Settings::configured(&self.broker, &self.config),
+        );
         self.running().push(Running {
             partition,
             shown,
@@ -150,6 +156,7 @@ impl Indexes {
             log,
             pins: Arc::new(pins),
             hold: initial_hold(&self.broker),
+            seals: Arc::default(),
             thread: None,
         });
     }
@@ -185,6 +192,17 @@ impl Indexes {
             hold: Arc::clone(&one.hold),
             log: Arc::clone(&one.log),
         })
+    }
+
+    /// Lets the index of a partition seal history, once the feature level allows that.
+    pub fn allow_segments(&self, partition: PartitionId) {
+        for one in self
+            .running()
+            .iter()
+            .filter(|one| one.partition == partition)
+        {
+            one.seals.store(true, Ordering::Relaxed);
+        }
     }
 
     /// Whether backups have the indexes.
@@ -224,6 +242,7 @@ impl Indexes {
             is_of_others: AtomicBool::new(false),
             settings: Settings {
                 hold: Arc::clone(&one.hold),
+                seals: Arc::clone(&one.seals),
                 ..settings
             },
             log: Arc::clone(&one.log),

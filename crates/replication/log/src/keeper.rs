@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::error::{LogError, is_full};
 use crate::segments::Yard;
-use crate::store::Shared;
+use crate::store::{Shared, Stop};
 
 /// Prepares and removes segments.
 pub(crate) struct Keeper {
@@ -18,18 +18,36 @@ impl Keeper {
         Self { shared, yard }
     }
 
+    /// Has the prepared segment replaced, since it may be a reused file.
+    fn begin_erasure(&mut self) {
+        if !self.shared.lock().wants_erasure {
+            return;
+        }
+        self.yard.discard_spare();
+        let mut state = self.shared.lock();
+        state.wants_erasure = false;
+        // A writer that ends may have taken the prepared segment.
+        if state.stop == Stop::No
+            && let Some(next) = state.segments.keys().next_back().map(|it| it + 1)
+        {
+            (state.prepared, state.wanted, state.erase_below) = (None, Some(next), next);
+        }
+    }
+
     /// Does one piece of work; returns whether there was any.
     pub fn step(&mut self) -> bool {
-        let (retired, wanted, bytes) = {
+        self.begin_erasure();
+        let (retired, wanted, bytes, erase_below) = {
             let state = self.shared.lock();
             (
                 state.retired.front().cloned(),
                 state.wanted,
                 state.wanted_bytes,
+                state.erase_below,
             )
         };
         if let Some(segment) = retired {
-            match self.yard.retire(&segment) {
+            match self.yard.retire(&segment, segment.number >= erase_below) {
                 Ok(()) => {
                     self.shared.lock().retired.pop_front();
                     return true;
@@ -79,7 +97,7 @@ impl Keeper {
             if state.writer_ended || state.failed.is_some() {
                 return;
             }
-            if state.wanted.is_some() || !state.retired.is_empty() {
+            if state.wanted.is_some() || state.wants_erasure || !state.retired.is_empty() {
                 let retry = self.shared.options.full_retry;
                 drop(self.shared.keeper_wake.wait_timeout(state, retry));
             } else {

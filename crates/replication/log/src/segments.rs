@@ -142,9 +142,21 @@ impl Yard {
         Ok(())
     }
 
+    /// Removes the file that was kept for reuse.
+    pub fn discard_spare(&mut self) {
+        if let Some((path, _)) = self.spare.take()
+            && let Err(error) = self.files.remove(&path)
+        {
+            tracing::warn!(
+                "remove {}: {error}; the next start tries again",
+                path.display()
+            );
+        }
+    }
+
     /// Removes a segment that is no longer needed, or keeps its file for the next preparation.
-    pub fn retire(&mut self, segment: &Segment) -> io::Result<()> {
-        if self.spare.is_none() && segment.bytes == self.segment_bytes {
+    pub fn retire(&mut self, segment: &Segment, may_reuse: bool) -> io::Result<()> {
+        if may_reuse && self.spare.is_none() && segment.bytes == self.segment_bytes {
             let path = self
                 .dir
                 .join(format!("segment-{:016x}.spare", segment.number));

@@ -115,6 +115,10 @@ pub(crate) struct State {
     /// The size that the wanted segment needs, if the configured one is too small.
     pub wanted_bytes: Option<u64>,
     pub retired: VecDeque<Segment>,
+    /// Whether the keeper has yet to begin an erasure.
+    pub wants_erasure: bool,
+    /// Segments with a lower number are removed as soon as possible, and never reused.
+    pub erase_below: u64,
     pub full: Option<String>,
     pub failed: Option<LogError>,
     pub stop: Stop,
@@ -390,6 +394,24 @@ impl LogStore {
         }
     }
 
+    /// Replaces all files, so that the bytes of purged entries leave the disk. A file with many live
+    /// entries stays until these are purged too.
+    pub fn erase(&self) {
+        self.flush_purges();
+        self.inner.shared.lock().wants_erasure = true;
+        self.inner.shared.keeper_wake.notify_one();
+    }
+
+    /// Whether files from before [`LogStore::erase`] remain.
+    pub fn is_erasing(&self) -> bool {
+        let state = self.inner.shared.lock();
+        let oldest = state
+            .retired
+            .front()
+            .or_else(|| state.segments.values().next());
+        state.wants_erasure || oldest.is_some_and(|it| it.number < state.erase_below)
+    }
+
     /// Writes the purges that wait for another write, so that an idle log frees their space.
     pub fn flush_purges(&self) {
         let mut state = self.inner.shared.lock();
@@ -481,6 +503,8 @@ impl State {
             wanted,
             wanted_bytes: None,
             retired: VecDeque::new(),
+            wants_erasure: false,
+            erase_below: 0,
             full: None,
             failed: None,
             stop: Stop::No,

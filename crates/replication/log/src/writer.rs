@@ -4,10 +4,11 @@
 //! Invariant: a batch is started only after the sync of the previous one has succeeded; recovery
 //! relies on this to distinguish a torn tail from damage.
 
+mod threads;
+
 use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::sync::Arc;
-use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -16,11 +17,12 @@ use crate::GroupId;
 use crate::error::{Damage, LogError, is_full};
 use crate::frame::{self, BatchEncoder, FrameHeader, Kind};
 use crate::group::read_frame;
-use crate::keeper::Keeper;
 use crate::ledger::Position;
 use crate::marks::{Mark, Marks, head_of};
 use crate::segments::Segment;
 use crate::store::{OnDurable, Pending, Shared, State, Stop};
+
+pub(crate) use threads::Threads;
 
 pub(crate) struct Writer {
     shared: Arc<Shared>,
@@ -114,6 +116,18 @@ impl Writer {
     fn next_frames(&mut self) -> Next {
         let shared = Arc::clone(&self.shared);
         let mut state = shared.lock();
+        if self.must_leave_segment(&state) {
+            if self.offset == frame::DATA_START {
+                return Next::Frames(Vec::new());
+            }
+            let next = self.next_segment(&mut state);
+            // Only a batch makes the new segment a part of the log, and has older ones removed.
+            return if self.active.number < state.erase_below {
+                next
+            } else {
+                Next::Frames(Vec::new())
+            };
+        }
         let lazy_too = state.stop == Stop::Close;
         if state.urgent == 0 && (!lazy_too || state.queue.is_empty()) {
             return Next::Nothing;
@@ -141,6 +155,11 @@ impl Writer {
         }
         state.is_writing = true;
         Next::Frames(frames)
+    }
+
+    /// Whether an erasure waits for the next segment. An empty one must not precede it.
+    fn must_leave_segment(&self, state: &State) -> bool {
+        self.active.number < state.erase_below && state.prepared.is_some()
     }
 
     /// Keeps the next write away from acknowledged batches. The first batch shares its sector with
@@ -400,7 +419,14 @@ impl Writer {
     fn plan_moves(&self) -> Option<Moves> {
         let options = &self.shared.options;
         let state = self.shared.lock();
-        if state.segments.len() <= options.segments_kept + 1 {
+        let is_erasing = *state.segments.keys().next()? < state.erase_below;
+        if state.segments.len()
+            <= if is_erasing {
+                1
+            } else {
+                options.segments_kept + 1
+            }
+        {
             return None;
         }
         // Nothing of a damaged group is written: that would hide what is missing.
@@ -530,10 +556,12 @@ impl Writer {
         }
         match step {
             // The writer is woken whenever something is queued.
-            Step::Idle if state.urgent == 0 => match self.marks.due_in() {
-                Some(left) => drop(self.shared.writer_wake.wait_timeout(state, left)),
-                None => drop(self.shared.writer_wake.wait(state)),
-            },
+            Step::Idle if state.urgent == 0 && !self.must_leave_segment(&state) => {
+                match self.marks.due_in() {
+                    Some(left) => drop(self.shared.writer_wake.wait_timeout(state, left)),
+                    None => drop(self.shared.writer_wake.wait(state)),
+                }
+            }
             Step::Blocked if self.stuck.is_some() || state.prepared.is_none() => {
                 let retry = self.shared.options.full_retry;
                 drop(self.shared.writer_wake.wait_timeout(state, retry));
@@ -541,23 +569,6 @@ impl Writer {
             Step::Idle | Step::Blocked | Step::Done => {}
         }
         true
-    }
-}
-
-/// Notifies all callers when the writer's thread ends, even after a panic.
-struct Ended(Arc<Shared>);
-
-impl Drop for Ended {
-    fn drop(&mut self) {
-        let mut state = self.0.lock();
-        state.writer_ended = true;
-        if thread::panicking() {
-            let (what, message) = ("the log's writer".into(), "an internal check failed".into());
-            state
-                .failed
-                .get_or_insert(LogError::Failed { what, message });
-        }
-        self.0.keeper_wake.notify_all();
     }
 }
 
@@ -594,67 +605,4 @@ struct Moves {
 enum MoveSource {
     Bytes(Bytes),
     Disk(Position),
-}
-
-/// The two threads of a store.
-pub(crate) struct Threads {
-    writer: JoinHandle<()>,
-    keeper: JoinHandle<()>,
-}
-
-impl Threads {
-    pub fn start(writer: Writer, keeper: Keeper) -> io::Result<Self> {
-        let keeper = thread::Builder::new()
-            .name("log-keeper".into())
-            .spawn(move || keeper.run())?;
-        let ended = Ended(Arc::clone(&writer.shared));
-        let writer = thread::Builder::new()
-            .name("log-writer".into())
-            .spawn(move || {
-                let _ended = ended;
-                writer.run();
-            })?;
-        Ok(Self { writer, keeper })
-    }
-
-    /// Waits for both threads, unless a callback has dropped the last handle: the writer cannot wait
-    /// for itself, nor for the keeper, which ends after it.
-    pub fn join(self) {
-        if self.writer.thread().id() == thread::current().id() {
-            return;
-        }
-        for thread in [self.writer, self.keeper] {
-            if thread.join().is_err() {
-                tracing::error!("a thread of the log has panicked");
-            }
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::path::Path;
-    use std::sync::mpsc;
-
-    use super::*;
-    use crate::testkit::MemFiles;
-    use crate::{LogOptions, LogStore};
-
-    #[test]
-    fn callback_may_drop_the_last_handle() {
-        let options = LogOptions {
-            segment_bytes: 64 << 10,
-            ..LogOptions::default()
-        };
-        let opened = LogStore::open(Arc::new(MemFiles::new()), Path::new("/log"), options);
-        let log = opened.unwrap().0.group(GroupId(1));
-        let ((give, given), (finish, finished)) = (mpsc::channel(), mpsc::channel());
-        let done = move |_| {
-            drop(given.recv());
-            finish.send(()).unwrap();
-        };
-        log.append(vec![(0, Bytes::new())], Box::new(done));
-        assert!(give.send(log).is_ok());
-        assert_eq!(finished.recv_timeout(Duration::from_secs(60)), Ok(()));
-    }
 }

@@ -207,6 +207,7 @@ impl World {
             let row: Json = serde_json::from_str(&item.json).unwrap();
             let optional = |field: &str| row[field].as_str()?.parse().ok();
             BatchOperationItem {
+                dependents: None,
                 owner_key: timer_owner(optional).unwrap_or_default(),
                 item_key: key(&row[item_field(kind)]),
                 process_instance_key: optional("processInstanceKey").unwrap_or_default(),

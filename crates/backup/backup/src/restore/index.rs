@@ -12,14 +12,13 @@ use skep_blob::BlobRef;
 use crate::background;
 use crate::format::manifest::{StoredFile, StoredIndex};
 use crate::ids::PartitionId;
-use crate::inventory::fetch::FetchError;
-use crate::limits::INDEX_PIECE_BYTES;
+use crate::inventory::fetch::{FetchError, fetch_chunk};
 use crate::restore::partition::{RestoreOptions, SinkError};
 use crate::restore_error::RestoreError;
 
 impl StoredFile {
     /// A manifest comes from outside: its names must not lead out of a directory.
-    fn path_in(&self, directory: &Path) -> Result<PathBuf, SinkError> {
+    pub(super) fn path_in(&self, directory: &Path) -> Result<PathBuf, SinkError> {
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
         match !self.name.is_empty() && self.name.bytes().all(is_plain) {
             true => Ok(directory.join(&self.name)),
@@ -42,26 +41,19 @@ pub async fn restore_index(
         let failed = |detail: String| RestoreError::Sink { partition, detail };
         let created = std::fs::create_dir_all(directory);
         created.map_err(|error| failed(error.to_string()))?;
-        let mut places = Vec::new();
         for file in &index.files {
             file.path_in(directory)
                 .map_err(|error| failed(error.detail))?;
-            let offsets = (0..file.bytes).step_by(INDEX_PIECE_BYTES as usize);
-            let offsets = offsets.take(index.chunks.len() - places.len());
-            places.extend(offsets.map(|offset| (file.name.as_str(), offset)));
         }
-        let places = &places;
+        let (all, to, own) = (index.clone(), directory.to_owned(), options.clone());
+        let missing = background::run(move || own.local.link_index(&all, &to, &own.cancel)).await;
+        let index = &missing.map_err(|error| failed(error.to_string()))?;
         let fetched = stream::iter(0..index.chunks.len()).map(|number| async move {
             let share = Arc::clone(&options.chunks).acquire_owned().await;
-            let (chunk, place) = (
-                &index.chunks[number],
-                places.get(number).copied().unwrap_or_default(),
-            );
-            let pairs = options
-                .local
-                .index_chunk(store, chunk, place, &options.retry)
-                .await;
-            (pairs, share)
+            (
+                fetch_chunk(store, &index.chunks[number], None, &options.retry).await,
+                share,
+            )
         });
         let mut fetched = std::pin::pin!(fetched.buffered(options.parallelism));
         for file in &index.files {

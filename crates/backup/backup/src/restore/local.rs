@@ -3,16 +3,20 @@
 //! **Invariant**: local bytes are used only if they have the hash in the manifest. So local data may
 //! be of any age or origin, damaged or unreadable: that only costs a download.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use skep_blob::BlobRef;
+use skep_system::durable::link_or_copy;
 
 use crate::background;
+use crate::cancel::Cancel;
 use crate::chunk::{ChunkBuilder, EncodedChunk, PairRun, StoredChunk, decode_pairs};
 use crate::content::{Content, Visit};
+use crate::format::manifest::StoredIndex;
 use crate::inventory::fetch::{FetchError, fetch_chunk, fetch_patch};
 use crate::limits::{INDEX_PIECE_BYTES, PAIR_BYTES_MAX};
 use crate::retry::RetryPolicy;
@@ -51,20 +55,59 @@ impl LocalChunks {
         read_or_fetch(read, store, chunk, next, retry).await
     }
 
-    /// Reads the piece of an index file that begins at `offset`.
-    pub(super) async fn index_chunk(
+    /// Links the files of an index that this node has into a directory, and returns the others. Blocks.
+    pub(super) fn link_index(
         &self,
-        store: &BlobRef,
-        chunk: &StoredChunk,
-        (name, offset): (&str, u64),
-        retry: &RetryPolicy,
-    ) -> Result<PairRun, FetchError> {
-        let read = self.index.as_ref().map(|directory| {
-            let (path, key) = (directory.join(name), chunk.info.first_key.clone());
-            move || read_piece(&path, offset, &key)
+        index: &StoredIndex,
+        directory: &Path,
+        cancel: &Cancel,
+    ) -> StoredIndex {
+        let local = self
+            .index
+            .iter()
+            .flat_map(std::fs::read_dir)
+            .flatten()
+            .flatten();
+        let local = local.filter_map(|file| {
+            Some((identity(file.file_name().to_str()?).to_owned(), file.path()))
         });
-        read_or_fetch(read, store, chunk, None, retry).await
+        let local: BTreeMap<String, PathBuf> = local.collect();
+        let (mut missing, mut chunks) = (
+            StoredIndex {
+                files: Vec::new(),
+                chunks: Vec::new(),
+            },
+            index.chunks.iter(),
+        );
+        for file in &index.files {
+            let count = file.bytes.div_ceil(INDEX_PIECE_BYTES) as usize;
+            let pieces = Vec::from_iter(chunks.by_ref().take(count));
+            let is_equal = |path: &&PathBuf| {
+                let has = |(number, piece): (u64, &&StoredChunk)| {
+                    !cancel.is_cancelled()
+                        && read_piece(path, number * INDEX_PIECE_BYTES, &piece.info.first_key)
+                            .is_some_and(|it| it.info == piece.info)
+                };
+                pieces.len() == count
+                    && path.metadata().is_ok_and(|it| it.len() == file.bytes)
+                    && (0..).zip(&pieces).all(has)
+            };
+            let paths = local
+                .get(identity(&file.name))
+                .filter(is_equal)
+                .zip(file.path_in(directory).ok());
+            if paths.is_none_or(|(from, to)| link_or_copy(from, &to).is_err()) {
+                missing.files.push(file.clone());
+                missing.chunks.extend(pieces.into_iter().cloned());
+            }
+        }
+        missing
     }
+}
+
+/// A segment has another number on each replica, but its name ends with the same digest.
+fn identity(name: &str) -> &str {
+    name.split('-').nth(2).unwrap_or(name)
 }
 
 async fn read_or_fetch(
@@ -114,6 +157,7 @@ fn read_range(
 }
 
 fn read_piece(path: &Path, offset: u64, key: &[u8]) -> Option<EncodedChunk> {
+    skep_governor::give_way();
     let file = File::open(path).ok()?;
     let left = file.metadata().ok()?.len().checked_sub(offset)?;
     let mut value = vec![0; left.min(INDEX_PIECE_BYTES) as usize];

@@ -26,7 +26,7 @@ use skep_engine::Inventory;
 use skep_exporter::{ExportError, Exported, Exporter as _, Mark, PositionFile, Progress};
 use skep_index::{Index, IndexError, IndexWriter, Settings, given, pinned_mark};
 use skep_partition::{Bookkeeping, LocalPosition, next_after};
-use skep_protocol::{LogEntry, PartitionId, Position};
+use skep_protocol::{Feature, FeatureLevel, LogEntry, PartitionId, Position};
 use skep_state::{Read, StateError};
 use skep_system::clock::now_ms;
 use skep_system::durable::sync_directory;
@@ -214,8 +214,13 @@ impl IndexFolders {
         generation: Option<Mark>,
         position: i64,
     ) -> Result<FollowedIndex, IndexFault> {
-        let (mut writer, reader) =
-            skep_index::open(&self.path(partition, folder), self.settings.clone())?;
+        let (mut writer, reader) = skep_index::open(
+            &self.path(partition, folder),
+            Settings {
+                seals: Default::default(),
+                ..self.settings.clone()
+            },
+        )?;
         writer.open(generation)?;
         writer.reached(Position(position));
         Ok(FollowedIndex {
@@ -349,6 +354,13 @@ impl FollowedIndex {
             }
             Ok(())
         });
+    }
+
+    /// Notes the partition's feature level.
+    pub fn set_feature_level(&self, level: FeatureLevel) {
+        if level.supports(Feature::HistorySegments) {
+            self.writer.allow_segments();
+        }
     }
 
     /// Completes the index from the state at its position, if an earlier release wrote it.

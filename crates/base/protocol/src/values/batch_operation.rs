@@ -186,6 +186,9 @@ pub struct BatchOperationItem {
     /// For a timer: its owner, as in [`TimerUpdate`].
     #[prost(int64, tag = "6")]
     pub owner_key: i64,
+    /// What is deleted with a process instance.
+    #[prost(message, optional, boxed, tag = "7")]
+    pub dependents: Option<Box<Dependents>>,
 }
 
 /// How an item of a batch operation has ended.
@@ -291,4 +294,33 @@ pub struct HistoryDeletion {
     /// Whether it is the definition instead, all of whose instances have been deleted.
     #[prost(bool, tag = "3")]
     pub is_definition: bool,
+    /// What is deleted with a process instance.
+    #[prost(message, optional, boxed, tag = "4")]
+    pub dependents: Option<Box<Dependents>>,
+}
+
+/// What belongs to an ended process instance. Only the index knows it.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+pub struct Dependents {
+    /// The instances that it has called, directly or not.
+    #[prost(int64, repeated, tag = "1")]
+    pub instances: Vec<i64>,
+    /// The messages that it and these have received.
+    #[prost(int64, repeated, tag = "2")]
+    pub messages: Vec<i64>,
+    /// Whether the index had not seen its end, so that there may be more.
+    #[prost(bool, tag = "3")]
+    pub is_running: bool,
+}
+
+impl HistoryDeletion {
+    /// The called instances that are deleted too.
+    pub fn called(&self) -> &[i64] {
+        self.dependents.as_ref().map_or(&[], |it| &it.instances)
+    }
+
+    /// The messages that are deleted too.
+    pub fn messages(&self) -> &[i64] {
+        self.dependents.as_ref().map_or(&[], |it| &it.messages)
+    }
 }

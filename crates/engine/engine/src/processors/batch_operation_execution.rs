@@ -65,17 +65,22 @@ fn execute(
     creation: &BatchOperationCreation,
     item: Key,
 ) -> Result<Executed> {
-    let Some(stored) = batch_operations::item(p.txn, operation, item.0)? else {
+    let Some(mut stored) = batch_operations::item(p.txn, operation, item.0)? else {
         let reason = format!("Expected item '{item}' to wait for its turn, but it does not");
         return Ok(Err(Rejection::not_found(reason)));
     };
     p.tenant = Tenant::from_stored(&stored.tenant);
-    let owner = Key(stored.owner_key);
+    let (owner, dependents) = (Key(stored.owner_key), stored.dependents.take());
     if let Err(rejection) = check_permission(p, creation, stored)? {
         return Ok(Err(rejection));
     }
     match command_for(p, creation, item, owner)? {
-        Ok(command) => evaluate(p, &command),
+        Ok(mut command) => {
+            if let RecordValue::HistoryDeletion(deletion) = &mut command.value {
+                deletion.dependents = dependents;
+            }
+            evaluate(p, &command)
+        }
         Err(rejection) => Ok(Err(rejection)),
     }
 }
@@ -172,6 +177,7 @@ pub(crate) fn command_for(
                 resource_key: item.0,
                 is_decision: kind == BatchOperationType::DeleteDecisionInstance,
                 is_definition: false,
+                dependents: None,
             };
             Command::new(item, HistoryDeletionIntent::Delete, value)
         }

@@ -1,8 +1,12 @@
 //! HISTORY_DELETION: removes an ended instance from what can be searched. The engine itself has
 //! nothing of it any more; the index acts on the event.
 
-use skep_protocol::{Command, HistoryDeletionIntent, Key, RecordValue, Rejection};
+use std::collections::BTreeMap;
 
+use skep_protocol::values::{Dependents, HistoryDeletion};
+use skep_protocol::{Command, HistoryDeletionIntent, Key, PartitionId, RecordValue, Rejection};
+
+use crate::behaviours::channel;
 use crate::processing::{Processing, Result};
 
 /// Evaluates a HISTORY_DELETION command.
@@ -11,7 +15,12 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         unreachable!("a HISTORY_DELETION command carries a deletion");
     };
     let key = Key(value.resource_key);
-    if !value.is_decision && p.instance(key)?.is_some() {
+    if key.partition() != i64::from(p.config.partition.0) && !value.messages().is_empty() {
+        // The index acts on this command. An event would tell exporters of the deletion twice.
+        return Ok(());
+    }
+    let is_running = value.dependents.as_ref().is_some_and(|it| it.is_running);
+    if !value.is_decision && (is_running || p.instance(key)?.is_some()) {
         let reason = format!(
             "Expected to delete process instance with key '{key}' from history, but it has not ended"
         );
@@ -19,6 +28,42 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         return Ok(());
     }
     p.event(key, HistoryDeletionIntent::Deleted, value.clone());
-    p.respond(key, HistoryDeletionIntent::Deleted, value.clone());
+    let response = HistoryDeletion {
+        dependents: None,
+        ..*value
+    };
+    p.respond(key, HistoryDeletionIntent::Deleted, response);
+    forward_messages(p, value)
+}
+
+/// A message is on the partition of its correlation key.
+fn forward_messages(p: &mut Processing, deletion: &HistoryDeletion) -> Result<()> {
+    let mut by_partition = BTreeMap::<i64, Dependents>::new();
+    for message in deletion.messages() {
+        by_partition
+            .entry(Key(*message).partition())
+            .or_default()
+            .messages
+            .push(*message);
+    }
+    for target in (1..=p.partition_count()?).map(PartitionId) {
+        if target != p.config.partition
+            && let Some(theirs) = by_partition.remove(&i64::from(target.0))
+        {
+            let value = HistoryDeletion {
+                dependents: Some(Box::new(theirs)),
+                ..*deletion
+            };
+            channel::send(
+                p,
+                target,
+                Command::new(
+                    Key(deletion.resource_key),
+                    HistoryDeletionIntent::Delete,
+                    value,
+                ),
+            )?;
+        }
+    }
     Ok(())
 }

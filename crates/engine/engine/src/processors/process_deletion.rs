@@ -61,6 +61,7 @@ pub(crate) fn delete_history(
         resource_key: definition.0,
         is_decision: kind == BatchOperationType::DeleteDecisionInstance,
         is_definition: true,
+        dependents: None,
     };
     let creation = BatchOperationCreation {
         batch_operation_key: key.unwrap_or_default(),

@@ -140,6 +140,7 @@ pub(super) fn deleted(fold: &mut Fold, evaluation: i64) -> Result<()> {
             break;
         }
         fold.rows.delete(Entity::DecisionInstance, key)?;
+        fold.rows.erase(Entity::DecisionInstance, key);
     }
     Ok(())
 }

@@ -99,6 +99,11 @@ fn published(fold: &mut Fold, message: &values::Message) -> Result<()> {
 }
 
 fn apply(fold: &mut Fold, key: i64, change: Change) -> Result<()> {
+    let mut number = |column: Column| fold.rows.peek_number(Entity::Message, key, column.into());
+    // Its expiry, often hours later, must not take the row out of its segment.
+    if number(Column::State)? == Some(CORRELATED) && number(Column::EndDate)?.is_some() {
+        return Ok(());
+    }
     let time = fold.time();
     let Some(mut row) = fold.rows.get(Entity::Message, key)? else {
         return Ok(());

@@ -17,6 +17,7 @@ mod choices;
 mod cluster_variables;
 mod decisions;
 mod definitions;
+mod deletions;
 mod hidden;
 mod hidden_messages;
 mod incidents;
@@ -41,7 +42,7 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 use skep_exporter::Exported;
-use skep_protocol::values::HistoryDeletion;
+
 use skep_protocol::{Intent, Key, Need, PartitionId, Position, Record, RecordType, RecordValue};
 use skep_query::{
     Column, ElementInstanceColumn as Element, Entity, ProcessInstanceColumn as ProcessInstance,
@@ -107,6 +108,7 @@ impl Folder {
         match record_type {
             _ if messages::needs(record_type, intent) => Need::All,
             RecordType::Event => event_needs(intent),
+            RecordType::Command if matches!(intent, Intent::HistoryDeletion(_)) => Need::All,
             RecordType::Command => audit::needs_command(intent),
             RecordType::CommandRejection => audit::needs_rejection(intent),
         }
@@ -126,6 +128,12 @@ impl Folder {
         };
         if is_event {
             event(fold, intent, &exported.record.value)?;
+        }
+        if exported.record.record_type == RecordType::Command
+            && let RecordValue::HistoryDeletion(value) = &exported.record.value
+        {
+            deletions::command(fold, value);
+            return Ok(());
         }
         wait_record(fold)?;
         audit::record(fold)
@@ -354,7 +362,7 @@ fn event(fold: &mut Fold, intent: Intent, value: &RecordValue) -> Result<()> {
         (Intent::ClusterVariable(intent), RecordValue::ClusterVariable(value)) => {
             cluster_variables::event(fold, intent, value)
         }
-        (_, RecordValue::HistoryDeletion(value)) => history_deleted(fold, value),
+        (_, RecordValue::HistoryDeletion(value)) => deletions::event(fold, value),
         (Intent::GlobalListener(intent), RecordValue::GlobalListener(value)) => {
             listeners::event(fold, intent, value)
         }
@@ -379,25 +387,6 @@ fn wait_record(fold: &mut Fold) -> Result<()> {
             retry_backoffs::event(fold, intent, value)
         }
         _ => job_phases::event(fold),
-    }
-}
-
-fn history_deleted(fold: &mut Fold, value: &HistoryDeletion) -> Result<()> {
-    match value.is_decision {
-        // Audit entries still refer to it.
-        _ if value.is_definition => Ok(()),
-        true => {
-            fold.tombstone(Some((TombstoneColumn::EvaluationKey, value.resource_key)));
-            decisions::deleted(fold, value.resource_key)
-        }
-        false => {
-            fold.tombstone(Some((
-                TombstoneColumn::ProcessInstanceKey,
-                value.resource_key,
-            )));
-            fold.rows.forget_instance(value.resource_key);
-            Ok(())
-        }
     }
 }
 

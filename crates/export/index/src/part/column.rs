@@ -13,6 +13,9 @@ use crate::IndexError;
 /// Bytes of a block of texts, of which few are read for a row.
 const TEXT_BYTES: usize = if cfg!(test) { 64 } else { 16 << 10 };
 
+/// The same for long texts in a segment, which compress poorly one by one.
+const LONG_TEXT_BYTES: usize = 4 * TEXT_BYTES;
+
 /// Texts of a column from which on it is worth while to know where each is.
 const MANY_TEXTS: i64 = if cfg!(test) { 20 } else { 1_000 };
 
@@ -58,7 +61,9 @@ impl ColumnWriter {
 
     /// Adds a text, which comes behind all before, and returns its number.
     pub fn text(&mut self, part: &mut PartWriter, text: &str) -> Result<i64, IndexError> {
-        if self.texts.len() > 0 && self.texts.bytes() + text.len() > TEXT_BYTES {
+        let is_long = part.is_segment() && text.len() >= TEXT_BYTES / 16;
+        let limit = if is_long { LONG_TEXT_BYTES } else { TEXT_BYTES };
+        if self.texts.len() > 0 && self.texts.bytes() + text.len() > limit {
             self.end_texts(part)?;
         }
         if let Some(grams) = self.grams.as_mut().filter(|_| part.is_merged()) {

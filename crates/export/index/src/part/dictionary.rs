@@ -113,6 +113,17 @@ impl Part {
         Ok(index * PAGE_BLOCKS + blocks.partition_point(|block| block.summary.max < number))
     }
 
+    /// The block that has the text with this number, and the number of its last text.
+    pub fn text_block_with(
+        &self,
+        entity: Entity,
+        column: Column,
+        number: i64,
+    ) -> Result<(usize, i64), IndexError> {
+        let index = self.text_block_of(entity, column, number)?;
+        Ok((index, self.text_block(entity, column, index)?.summary.max))
+    }
+
     /// Calls `read` with the text that has this number in the dictionary of a column.
     pub fn text<T>(
         &self,

@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::FileExt as _;
 
 use super::numbers::Summary;
-use crate::bytes::{Broken, Bytes, put_length, put_text, unpack};
+use crate::bytes::{Broken, Bytes, put_length, put_text, unpack, unpack_zstd};
 
 /// Rows of a block of numbers; few in tests, so that little data has many blocks.
 pub const BLOCK_ROWS: usize = if cfg!(test) { 128 } else { 8192 };
@@ -14,6 +14,8 @@ pub const BLOCK_ROWS: usize = if cfg!(test) { 128 } else { 8192 };
 pub const MAGIC: &[u8; 8] = b"SKEPIDX\n";
 /// Version of the format. Files of version 1 have neither hints, grams nor tallies.
 pub const VERSION: u32 = 2;
+/// The version of a segment, which differs only in its compression.
+pub const SEGMENT_VERSION: u32 = 3;
 /// Bytes before the first block: magic, version, and their checksum.
 pub const HEADER_BYTES: usize = 16;
 /// Bytes behind the directory: its place, its length, its checksum, and theirs.
@@ -133,7 +135,7 @@ impl Block {
 }
 
 /// Reads a block, and checks its bytes.
-pub fn read_block(file: &File, block: &Block) -> io::Result<Result<Vec<u8>, Broken>> {
+pub fn read_block(file: &File, version: u32, block: &Block) -> io::Result<Result<Vec<u8>, Broken>> {
     let mut stored = vec![0; block.stored as usize];
     file.read_exact_at(&mut stored, block.offset)?;
     if crc32c::crc32c(&stored) != block.checksum {
@@ -142,6 +144,11 @@ pub fn read_block(file: &File, block: &Block) -> io::Result<Result<Vec<u8>, Brok
     if block.stored == block.length {
         return Ok(Ok(stored));
     }
+    let unpack = if version == SEGMENT_VERSION {
+        unpack_zstd
+    } else {
+        unpack
+    };
     Ok(unpack(&stored, block.length as usize))
 }
 
@@ -179,12 +186,16 @@ impl ColumnLayout {
     pub fn bytes(&self) -> u64 {
         let mut directory = Vec::new();
         self.put(&mut directory);
+        directory.len() as u64 + self.blocks().map(|it| u64::from(it.stored)).sum::<u64>()
+    }
+
+    /// All its blocks.
+    pub fn blocks(&self) -> impl Iterator<Item = &Block> {
         let places = self.places.iter().flat_map(|(keys, blocks)| [keys, blocks]);
-        let blocks = [&self.numbers, &self.texts, &self.grams]
+        [&self.numbers, &self.texts, &self.grams]
             .into_iter()
             .flatten()
-            .chain(places);
-        directory.len() as u64 + blocks.map(|it| u64::from(it.stored)).sum::<u64>()
+            .chain(places)
     }
 
     fn read(bytes: &mut Bytes<'_>, version: u32, end: u64) -> Result<ColumnLayout, Broken> {
@@ -210,6 +221,12 @@ impl ColumnLayout {
         }
         Ok(column)
     }
+}
+
+/// Identifies a file by its directory, which has the checksums of all the rest.
+pub fn digest(directory: &[u8]) -> u128 {
+    let hash = blake3::hash(directory);
+    u128::from_be_bytes(std::array::from_fn(|at| hash.as_bytes()[at]))
 }
 
 /// Writes a directory.

@@ -9,8 +9,8 @@ use skep_query::{Column, Entity, Field, Kind, enums};
 
 use super::cache::{Cache, Cached};
 use super::layout::{
-    BLOCK_ROWS, Block, ColumnLayout, FOOTER_BYTES, HEADER_BYTES, MAGIC, TableLayout, VERSION,
-    read_block, read_directory,
+    BLOCK_ROWS, Block, ColumnLayout, FOOTER_BYTES, HEADER_BYTES, MAGIC, SEGMENT_VERSION,
+    TableLayout, digest, put_directory, read_block, read_directory,
 };
 use super::numbers::{self, Numbers, Summary};
 use super::pages::Page;
@@ -28,6 +28,7 @@ pub struct Part {
     pub bytes: u64,
     path: PathBuf,
     file: File,
+    version: u32,
     tables: Vec<Option<PartTable>>,
     pub(super) cache: Arc<Cache>,
 }
@@ -115,7 +116,7 @@ impl Part {
         let file = File::open(path).map_err(IndexError::file("open", path))?;
         let size = file.metadata().map_err(IndexError::file("open", path))?;
         let bytes = size.len();
-        let tables = match directory(&file, bytes) {
+        let (version, tables) = match directory(&file, bytes) {
             Ok(Ok(tables)) => tables,
             Ok(Err(what)) => return Err(IndexError::damaged(path, what)),
             Err(error) => return Err(IndexError::file("read", path)(error)),
@@ -134,6 +135,7 @@ impl Part {
             bytes,
             path: path.to_owned(),
             file,
+            version,
             tables: by_entity,
             cache,
         })
@@ -142,6 +144,36 @@ impl Part {
     /// The rows of an entity, if there are any.
     pub fn table(&self, entity: Entity) -> Option<&PartTable> {
         self.tables[entity as usize].as_ref()
+    }
+
+    /// Checks every block of a file, and returns its digest.
+    pub fn verify(path: &Path) -> Option<u128> {
+        let file = File::open(path).ok()?;
+        let (version, tables) = directory(&file, file.metadata().ok()?.len()).ok()?.ok()?;
+        for table in &tables {
+            for block in table
+                .columns
+                .iter()
+                .flat_map(ColumnLayout::blocks)
+                .chain(&table.tallies)
+            {
+                skep_governor::give_way();
+                // The checksum is of the stored bytes, so they need not be decompressed.
+                read_block(
+                    &file,
+                    version,
+                    &Block {
+                        length: block.stored,
+                        ..*block
+                    },
+                )
+                .ok()?
+                .ok()?;
+            }
+        }
+        let mut directory = Vec::new();
+        put_directory(&tables, &mut directory);
+        Some(digest(&directory))
     }
 
     /// Bytes of memory that it takes while it is open.
@@ -164,7 +196,8 @@ impl Part {
         if end.is_none_or(|end| end > self.bytes) {
             return Err(self.broken()("a block is behind its end"));
         }
-        let read = read_block(&self.file, block).map_err(IndexError::file("read", &self.path))?;
+        let read = read_block(&self.file, self.version, block)
+            .map_err(IndexError::file("read", &self.path))?;
         read.map_err(self.broken())
     }
 
@@ -322,7 +355,7 @@ impl Renumbered {
     }
 }
 
-fn directory(file: &File, bytes: u64) -> std::io::Result<Result<Vec<TableLayout>, Broken>> {
+fn directory(file: &File, bytes: u64) -> std::io::Result<Result<(u32, Vec<TableLayout>), Broken>> {
     if bytes < (HEADER_BYTES + FOOTER_BYTES) as u64 {
         return Ok(Err("it is cut off"));
     }
@@ -339,11 +372,10 @@ fn directory(file: &File, bytes: u64) -> std::io::Result<Result<Vec<TableLayout>
     if crc32c::crc32c(&directory) != checksum {
         return Ok(Err("its directory has another checksum"));
     }
-    Ok(read_directory(
-        &directory,
-        version,
-        bytes - FOOTER_BYTES as u64,
-    ))
+    Ok(
+        read_directory(&directory, version, bytes - FOOTER_BYTES as u64)
+            .map(|tables| (version, tables)),
+    )
 }
 
 /// Checks the header and the footer; version of the file, length and checksum of the directory.
@@ -356,7 +388,7 @@ fn ends(header: &[u8], footer: &[u8], bytes: u64) -> Result<(u32, u64, u32), Bro
     if start.u32()? != crc32c::crc32c(&header[..HEADER_BYTES - 4]) {
         return Err("its header has another checksum");
     }
-    if !(1..=VERSION).contains(&version) {
+    if !(1..=SEGMENT_VERSION).contains(&version) {
         return Err("a newer version has written it");
     }
     let (offset, length, checksum) = (end.u64()?, end.u64()?, end.u32()?);

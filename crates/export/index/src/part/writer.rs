@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use skep_governor::{Unsynced, give_way};
 
 use super::layout::{
-    Block, FOOTER_BYTES, HEADER_BYTES, MAGIC, TableLayout, VERSION, put_directory, read_block,
+    Block, FOOTER_BYTES, HEADER_BYTES, MAGIC, SEGMENT_VERSION, TableLayout, VERSION, digest,
+    put_directory, read_block,
 };
 use super::numbers::{self, Numbers, Summary};
 use super::tallies;
@@ -16,8 +17,10 @@ use crate::IndexError;
 /// Bytes that are written with one call.
 const BUFFER_BYTES: usize = 256 << 10;
 
+/// Part of a segment's identity: after a change, replicas of two releases share no new segment.
+const ZSTD_LEVEL: i32 = 3;
+
 /// A part that is being written.
-#[derive(Debug)]
 pub struct PartWriter {
     path: PathBuf,
     out: BufWriter<File>,
@@ -27,12 +30,19 @@ pub struct PartWriter {
     block: Vec<u8>,
     packed: Vec<u8>,
     is_merged: bool,
+    version: u32,
+    /// Only a segment has one.
+    zstd: Option<zstd::bulk::Compressor<'static>>,
     unsynced: Unsynced,
 }
 
 impl PartWriter {
     /// Creates the file, or replaces one that was not finished.
     pub fn create(path: &Path) -> Result<PartWriter, IndexError> {
+        PartWriter::with_version(path, VERSION)
+    }
+
+    fn with_version(path: &Path, version: u32) -> Result<PartWriter, IndexError> {
         let mut options = File::options();
         let file = options.read(true).write(true).create(true).truncate(true);
         let file = file.open(path).map_err(IndexError::file("create", path))?;
@@ -44,11 +54,13 @@ impl PartWriter {
             block: Vec::new(),
             packed: Vec::new(),
             is_merged: false,
+            version,
+            zstd: None,
             unsynced: Unsynced::default(),
         };
         let mut header = Vec::with_capacity(HEADER_BYTES);
         header.extend_from_slice(MAGIC);
-        header.extend_from_slice(&VERSION.to_le_bytes());
+        header.extend_from_slice(&version.to_le_bytes());
         header.extend_from_slice(&crc32c::crc32c(&header).to_le_bytes());
         writer.write(&header)?;
         Ok(writer)
@@ -60,6 +72,22 @@ impl PartWriter {
         let mut writer = PartWriter::create(path)?;
         writer.is_merged = true;
         Ok(writer)
+    }
+
+    /// Creates the file of a segment: a merged part with stronger compression.
+    pub fn create_segment(path: &Path) -> Result<PartWriter, IndexError> {
+        let zstd =
+            zstd::bulk::Compressor::new(ZSTD_LEVEL).map_err(IndexError::file("create", path))?;
+        Ok(PartWriter {
+            is_merged: true,
+            zstd: Some(zstd),
+            ..PartWriter::with_version(path, SEGMENT_VERSION)?
+        })
+    }
+
+    /// Whether it is a segment.
+    pub const fn is_segment(&self) -> bool {
+        self.zstd.is_some()
     }
 
     /// Whether it is a merged part.
@@ -98,7 +126,12 @@ impl PartWriter {
         give_way();
         let mut packed = std::mem::take(&mut self.packed);
         packed.resize(lz4_flex::block::get_maximum_output_size(bytes.len()), 0);
-        let length = lz4_flex::block::compress_into(bytes, &mut packed).unwrap_or(usize::MAX);
+        let length = match &mut self.zstd {
+            Some(zstd) => zstd
+                .compress_to_buffer(bytes, &mut packed[..])
+                .unwrap_or(usize::MAX),
+            None => lz4_flex::block::compress_into(bytes, &mut packed).unwrap_or(usize::MAX),
+        };
         // Unpacking takes time at every search, so it has to pay.
         let is_packed = length < bytes.len() / 8 * 7;
         let stored = if is_packed { &packed[..length] } else { bytes };
@@ -134,7 +167,7 @@ impl PartWriter {
                 if let Some(constant) = block.summary.constant() {
                     return Ok(Numbers::Constant(constant));
                 }
-                let bytes = read_block(self.out.get_ref(), block);
+                let bytes = read_block(self.out.get_ref(), self.version, block);
                 let bytes = bytes.map_err(IndexError::file("read", &self.path))?;
                 bytes
                     .and_then(|bytes| numbers::read(bytes, block.form, &block.summary, rows))
@@ -146,13 +179,14 @@ impl PartWriter {
         Ok(())
     }
 
-    /// Writes the directory, and syncs the file.
-    pub fn finish(mut self) -> Result<(), IndexError> {
+    /// Writes the directory, and syncs the file. Returns the digest of a segment.
+    pub fn finish(mut self) -> Result<Option<u128>, IndexError> {
         if self.is_merged {
             self.tally()?;
         }
         let mut end = Vec::new();
         put_directory(&self.tables, &mut end);
+        let digest = self.is_segment().then(|| digest(&end));
         let length = end.len();
         let checksum = crc32c::crc32c(&end);
         end.extend_from_slice(&self.offset.to_le_bytes());
@@ -167,6 +201,7 @@ impl PartWriter {
         );
         self.write(&end)?;
         let synced = self.sync();
-        synced.map_err(IndexError::file("write", &self.path))
+        synced.map_err(IndexError::file("write", &self.path))?;
+        Ok(digest)
     }
 }

@@ -11,6 +11,7 @@ mod model;
 mod paced;
 mod pinned;
 mod retention;
+mod segments;
 mod spellings;
 mod summary;
 mod versions;

@@ -33,7 +33,7 @@ const RECLAIM_INTERVAL: Duration = Duration::from_secs(3);
 /// A store without a write for this long is at rest. A busy one is written every 15 s.
 const REST: Duration = Duration::from_secs(20);
 /// A smaller store is not worth a full compaction, and a larger one would block its writes too long.
-const COMPACTED_BYTES: std::ops::Range<u64> = 1 << 20..2 << 30;
+pub(super) const COMPACTED_BYTES: std::ops::Range<u64> = 1 << 20..2 << 30;
 
 pub(super) fn is_index_late(lag: &index::Lag) -> bool {
     lag.delay > INDEX_DELAY_MAX || lag.percent_held > INDEX_PERCENT_MAX

@@ -19,7 +19,7 @@ use skep_backup_service::settings::BackupSettings;
 use skep_consumers::index::pins::Pins;
 use skep_engine::tables::backups;
 use skep_partition::FrozenBackup;
-use skep_protocol::{CheckpointId, Feature};
+use skep_protocol::{CheckpointId, Feature, FeatureLevel};
 use skep_state::{FlushTicket, StateError};
 use skep_system::VERSION;
 use skep_system::clock::now_ms;
@@ -309,10 +309,11 @@ impl BackupParts {
     /// The files of the index at the checkpoint, if the backup can have them.
     async fn index_at(&self, backup: &FrozenBackup, hurry: &Cancel) -> Option<Arc<IndexFiles>> {
         let pins = self.pins.as_ref()?;
+        let seals = FeatureLevel(backup.state_version).supports(Feature::HistorySegments);
         let found = tokio::select! {
             biased;
             () = hurry.cancelled() => Err("a newer backup has begun".to_owned()),
-            found = pins.at(backup.checkpoint_id, backup.position) => found,
+            found = pins.at(backup.checkpoint_id, backup.position, seals.then_some(backup.time)) => found,
         };
         let found = found.inspect_err(|reason| goes_without_index(backup, reason));
         Some(Arc::new(IndexFiles::new(found.ok()?, hurry.clone())))

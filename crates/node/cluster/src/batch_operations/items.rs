@@ -52,6 +52,7 @@ pub fn read(creation: &BatchOperationCreation, item: &Item) -> Option<BatchOpera
         root_process_instance_key: key("rootProcessInstanceKey").unwrap_or(0),
         tenant: tenant.stored().to_owned(),
         resource_id: resource_id.unwrap_or_default().to_owned(),
+        dependents: None,
         owner_key: match creation.timer_update {
             Some(_) => timer_owner(key)?,
             None => 0,

@@ -20,6 +20,10 @@ struct Scripted {
 }
 
 impl Collecting for Scripted {
+    async fn cascades(&self) -> bool {
+        true
+    }
+
     async fn uncollected(&self) -> Vec<Uncollected> {
         std::mem::take(&mut self.waiting.borrow_mut())
     }

@@ -15,7 +15,7 @@ use prost::Message as _;
 use skep_exporter::Mark;
 use skep_governor::{Kind, read_in_pieces, work, write_in_pieces};
 use skep_index::given::{NotGiven, OtherIndexes, remove};
-use skep_index::pinned_mark;
+use skep_index::{link_segment, pinned_mark, segment_files};
 use skep_protocol::{PartitionId, Position};
 use skep_system::clock::process_nonce;
 use skep_transport::RequestError;
@@ -33,8 +33,8 @@ use crate::catch_up::{Transfers, lock};
 const PIECE_BYTES: u64 = 4 << 20;
 /// Pieces that are requested at once.
 const AT_ONCE: usize = 4;
-/// Most files of an index: merges leave far fewer.
-const FILES_MAX: u32 = 10_000;
+/// Most files of an index: segments of many terabytes.
+const FILES_MAX: u32 = 200_000;
 /// How long an offered index is kept without a request.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// How often a broker that fetches an index looks whether it is to stop.
@@ -189,12 +189,37 @@ impl FromOthers {
         other: &dyn Leader,
         to: &Path,
     ) -> Result<(), TransferError> {
+        let own = self
+            .transfers
+            .here(self.others.partition)
+            .ok()
+            .and_then(|here| here.pins);
+        let segments = own
+            .map(|pins| segment_files(pins.index()))
+            .unwrap_or_default();
         for (number, file) in (0..).zip(&offer.files) {
             let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
             if file.name.is_empty() || !file.name.bytes().all(is_plain) || number >= FILES_MAX {
                 return Err(TransferError::OutOfOrder);
             }
-            let out = File::create(to.join(&file.name)).map_err(disk)?;
+            let is_local = {
+                let _work = work(Kind::CatchUp);
+                link_segment(&segments, &to.join(&file.name))
+            };
+            if is_local {
+                // An empty piece keeps the offer from expiring.
+                ask(
+                    other,
+                    Question::Piece(IndexPiece {
+                        ticket: offer.ticket,
+                        file: number,
+                        offset: file.bytes,
+                    }),
+                )
+                .await?;
+                continue;
+            }
+            let out = File::create_new(to.join(&file.name)).map_err(disk)?;
             let offsets = (0..file.bytes).step_by(PIECE_BYTES as usize);
             let pieces = stream::iter(offsets).map(|offset| async move {
                 let piece = Question::Piece(IndexPiece {

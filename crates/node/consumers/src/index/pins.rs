@@ -12,11 +12,11 @@ use std::time::{Duration, Instant};
 use skep_backup::IndexFile;
 use skep_exporter::{Mark, PositionFile};
 use skep_index::given::remove;
-use skep_index::{given, pin, pinned_files};
+use skep_index::{Settings, given, pin, pinned_files, seal_pinned};
 use skep_protocol::{CheckpointId, Index, Position};
 use skep_system::clock::process_nonce;
 use tokio::time::sleep;
-use tracing::warn;
+use tracing::{info, warn};
 
 use crate::index::backlog::Backlog;
 use crate::index::shown::Shown;
@@ -31,6 +31,8 @@ const PINNED_MAX: usize = 2;
 /// How long a backup waits for an index that is behind. Meanwhile the partition's frozen state takes
 /// memory, and the next backup may be due.
 const BEHIND_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long a backup seals history, for the same reason.
+const SEAL_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long another replica waits for an index, which has to write what it has.
 const OFFER_TIMEOUT: Duration = Duration::from_secs(20);
 /// How much of that it waits for entries that have no records which it lacks.
@@ -53,11 +55,17 @@ pub struct Pins {
     backlog: Arc<Backlog>,
     /// Whether another replica waits for what the index has not written yet.
     is_wanted: AtomicBool,
+    settings: Settings,
 }
 
 impl Pins {
     /// Pins the index in this directory, which is shown here, beside it.
-    pub fn new(index: PathBuf, position: PathBuf, of: (Arc<Shown>, Arc<Backlog>)) -> Pins {
+    pub fn new(
+        index: PathBuf,
+        position: PathBuf,
+        of: (Arc<Shown>, Arc<Backlog>),
+        settings: Settings,
+    ) -> Pins {
         let (shown, backlog) = of;
         Pins {
             directory: index.with_extension(PINNED),
@@ -67,7 +75,13 @@ impl Pins {
             position,
             backlog,
             is_wanted: AtomicBool::new(false),
+            settings,
         }
+    }
+
+    /// The directory of the partition's index.
+    pub fn index(&self) -> &Path {
+        &self.index
     }
 
     /// Whether the index should write what it has, since another replica waits for it.
@@ -194,11 +208,13 @@ impl Pins {
         entries.flatten().map(|entry| entry.path()).collect()
     }
 
-    /// The files of the index at a checkpoint, or why the backup has to go without them.
+    /// The files of the index at a checkpoint, or why the backup has to go without them. History that
+    /// has ended by `seal_until` is sealed first.
     pub async fn at(
         &self,
         checkpoint: CheckpointId,
         position: Position,
+        seal_until: Option<i64>,
     ) -> Result<Vec<IndexFile>, String> {
         let pinned = self.path(checkpoint, position);
         let begun = Instant::now();
@@ -207,7 +223,14 @@ impl Pins {
             let is_beyond = self.shown.index();
             let is_beyond = is_beyond.is_some_and(|index| index.indexed() > position);
             if pinned.exists() {
-                let read = tokio::task::spawn_blocking(move || files(&pinned)).await;
+                let settings = self.settings.clone();
+                let read = tokio::task::spawn_blocking(move || {
+                    if let Some(time) = seal_until {
+                        seal(&pinned, settings, time);
+                    }
+                    files(&pinned)
+                })
+                .await;
                 return read.map_err(|error| error.to_string())?;
             }
             let failure = self.failure().clone();
@@ -234,6 +257,17 @@ impl Pins {
     }
 }
 
+fn seal(pinned: &Path, settings: Settings, time: i64) {
+    let _work = skep_governor::work(skep_governor::Kind::Backup);
+    if let Err(error) = seal_pinned(pinned, settings, time, Instant::now() + SEAL_TIMEOUT) {
+        let reason = match error {
+            skep_index::IndexError::Closed => "timeout".to_owned(),
+            error => error.to_string(),
+        };
+        info!(directory = %pinned.display(), reason, "the backup has its newest history unsealed; a later one will store that again");
+    }
+}
+
 fn files(pinned: &Path) -> Result<Vec<IndexFile>, String> {
     let files = pinned_files(pinned).map_err(|error| error.to_string())?;
     let files = files.into_iter();
@@ -253,7 +287,7 @@ mod tests {
 
     use bytes::Bytes;
     use skep_exporter::{CommittedLog, Filter, Progress, Source, Worker};
-    use skep_index::Settings;
+
     use skep_partition::FlowControl;
     use skep_protocol::{Epoch, Index, PartitionId, Sequence};
     use skep_raft::Subscribers;
@@ -303,7 +337,7 @@ mod tests {
         shown.set(Some((index, worker.status())));
         let (inbox, _receiver) = skep_partition::inbox(FlowControl::default());
         let (backlog, _) = Backlog::subscribe(&mut Subscribers::new(Box::new(inbox), NEXT), 640);
-        let pins = Pins::new(directory, position, (shown, backlog));
+        let pins = Pins::new(directory, position, (shown, backlog), Settings::default());
         for (asked, is_wanted) in [(8, false), (7, true)] {
             let offer = std::pin::pin!(pins.now(Position(asked)));
             assert!(

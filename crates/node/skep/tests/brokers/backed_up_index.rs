@@ -25,7 +25,7 @@ pub fn post(port: u16, path: &str, body: &Value) -> Value {
 }
 
 /// All items of all entities, in the order of their keys as searches give them.
-fn everything(port: u16) -> Vec<Value> {
+pub fn everything(port: u16) -> Vec<Value> {
     let all = json!({ "page": { "limit": 1_000 } });
     let found =
         ENTITIES.map(|entity| post(port, &format!("{entity}/search"), &all)["items"].take());

@@ -12,7 +12,7 @@ use skep_log::{Drive, GroupId, LogOptions, LogStore};
 
 const SEGMENT: usize = 8 << 10;
 
-fn open(files: &MemFiles) -> LogStore {
+pub fn open(files: &MemFiles) -> LogStore {
     let options = LogOptions {
         segment_bytes: SEGMENT as u64,
         drive: Drive::Caller,

@@ -3,5 +3,6 @@
 mod awaited;
 mod crash;
 mod cut;
+mod erasure;
 mod golden;
 mod large;

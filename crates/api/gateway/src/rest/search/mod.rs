@@ -42,7 +42,7 @@ use super::older::Older;
 use super::problem::Problem;
 use super::shape::Schemas;
 
-pub use ask::{Indexes, counted};
+pub use ask::{Indexes, counted, other_answer};
 pub use causes::get_cause_statistics;
 pub use decisions::*;
 pub use definitions::*;

@@ -156,6 +156,10 @@ impl Replaying {
                         let Some(record) = record else { continue };
                         if let RecordValue::HistoryDeletion(value) = &record.value {
                             remember(&mut self.deleted, value.resource_key)?;
+                            value
+                                .called()
+                                .iter()
+                                .try_for_each(|key| remember(&mut self.deleted, *key))?;
                         } else if record.intent == Intent::Purge(PurgeIntent::Purged) {
                             self.progress.at = end;
                         }

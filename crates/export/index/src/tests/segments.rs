@@ -1,0 +1,292 @@
+//! Sealed history.
+
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
+use std::ops::Range;
+use std::path::Path;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use skep_exporter::Mark;
+use skep_query::{
+    AuditLogColumn as Audit, Column, Condition, Entity, ProcessInstanceColumn as Instance, Search,
+    VariableColumn as Variable,
+};
+
+use super::{ask, new, search};
+use crate::limits::{AGE, ERASURE_ROUNDS};
+use crate::merge::{Merge, execute};
+use crate::retention::expire;
+use crate::segments::{Extent, plan, seal};
+use crate::upkeep::Agenda;
+use crate::{Settings, Storage, link_segment, pin, pinned_mark, seal_pinned, segment_files};
+
+const NOW: i64 = 1 << 50;
+
+fn random(seed: impl Hash) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(seed)
+}
+
+fn value(key: i64) -> String {
+    format!("{:016x}", random(key)).repeat(1 + random(key) as usize % 60)
+}
+
+/// Bursts, with equal times and long pauses.
+fn time(step: i64) -> i64 {
+    1_000_000 + step / 2 * 37 + step / 300 * 500_000
+}
+
+struct Replica {
+    directory: tempfile::TempDir,
+    storage: Storage,
+    agenda: Agenda,
+}
+
+impl Replica {
+    fn new() -> Replica {
+        let (directory, storage) = new(Settings::default());
+        storage.shared.settings.seals.store(true, Ordering::Relaxed);
+        Replica {
+            directory,
+            storage,
+            agenda: Agenda::default(),
+        }
+    }
+
+    /// Each step starts an instance. Most end soon, some late, and some never.
+    fn run(&mut self, steps: Range<i64>) {
+        self.storage.change(|rows| {
+            for key in steps {
+                rows.insert(Entity::ProcessInstance, key)
+                    .set(Instance::RootProcessInstanceKey, key);
+                rows.insert(Entity::AuditLog, key)
+                    .set(Audit::Timestamp, time(key));
+                rows.insert(Entity::Variable, key)
+                    .set(Variable::ProcessInstanceKey, key)
+                    .set_text(Variable::Value, &value(key));
+                let ended = key - if key % 10 == 0 { 200 } else { 10 };
+                if ended % 50 != 0
+                    && let Some(mut row) = rows.get(Entity::ProcessInstance, ended).unwrap()
+                {
+                    row.set(Instance::EndDate, time(key));
+                }
+            }
+        });
+    }
+
+    fn flush(&mut self) -> Mark {
+        let mark = self.storage.flush().unwrap();
+        self.storage.acknowledged(mark).unwrap();
+        mark
+    }
+
+    fn round(&mut self, steps: u64) {
+        let shared = &self.storage.shared;
+        self.agenda.round(shared, NOW);
+        (0..steps).all(|_| self.agenda.step(shared).unwrap());
+    }
+
+    fn settle(&mut self) {
+        self.flush();
+        (0..ERASURE_ROUNDS).for_each(|_| self.round(u64::MAX));
+        self.flush();
+    }
+
+    fn segments(&self) -> BTreeSet<Vec<u8>> {
+        segments(self.directory.path())
+    }
+
+    /// Whether a file has the variable of an instance, be it in a dead row.
+    fn has_bytes(&self, key: i64) -> bool {
+        let parts = self.storage.shared.snapshot().unwrap().parts;
+        assert_eq!(
+            self.directory.path().read_dir().unwrap().count(),
+            parts.len() + 1
+        );
+        parts.iter().any(|live| {
+            live.part
+                .find_text(Entity::Variable, Column::from(Variable::Value), &value(key))
+                .unwrap()
+                .1
+        })
+    }
+}
+
+fn segments(directory: &Path) -> BTreeSet<Vec<u8>> {
+    segment_files(directory)
+        .values()
+        .map(|path| std::fs::read(path).unwrap())
+        .collect()
+}
+
+fn rows(storage: &Storage) -> Vec<String> {
+    let all = |entity| {
+        ask(
+            storage,
+            Search {
+                limit: 10_000,
+                ..search(entity, Condition::everything())
+            },
+        )
+        .unwrap()
+        .items
+    };
+    [Entity::ProcessInstance, Entity::Variable, Entity::AuditLog]
+        .into_iter()
+        .flat_map(all)
+        .map(|it| it.json)
+        .collect()
+}
+
+fn sealed(steps: i64) -> Replica {
+    let mut replica = Replica::new();
+    replica.run(0..steps);
+    replica.settle();
+    replica
+}
+
+#[test]
+fn replicas_have_equal_segments_whenever_they_flush_seal_and_crash() {
+    // Like an index of an earlier release, which is converted at once.
+    let mut late = Replica::new();
+    late.run(0..1_500);
+    let expected = rows(&late.storage);
+    late.settle();
+    assert!(rows(&late.storage) == expected);
+    assert!((5..30).contains(&late.segments().len()));
+    for seed in 0..4 {
+        let (mut replica, mut at) = (Replica::new(), 0);
+        while at < 1_500 {
+            let draw = |what: u8, below: u64| random((seed, at, what)) % below;
+            let next = 1_500.min(at + 1 + draw(0, 200) as i64);
+            replica.run(at..next);
+            let mark = replica.flush();
+            replica.round(draw(1, 8));
+            if draw(2, 4) == 0 {
+                replica.storage.open(Some(mark)).unwrap();
+            }
+            at = next;
+        }
+        replica.settle();
+        assert!(rows(&replica.storage) == expected, "seed {seed}");
+        assert!(replica.segments() == late.segments(), "seed {seed}");
+    }
+}
+
+#[test]
+fn nothing_is_sealed_below_the_feature_level() {
+    let mut replica = Replica::new();
+    replica
+        .storage
+        .shared
+        .settings
+        .seals
+        .store(false, Ordering::Relaxed);
+    replica.run(0..300);
+    replica.settle();
+    let manifest = crate::manifest::path(
+        replica.directory.path(),
+        replica.storage.flush().unwrap().0[0],
+    );
+    assert_eq!(std::fs::read(manifest).unwrap()[8], 1);
+    assert!(replica.segments().is_empty());
+}
+
+#[test]
+fn pinned_index_is_sealed_like_a_replica_or_not_at_all() {
+    let mut replica = Replica::new();
+    replica.run(0..240);
+    let (mark, pinned) = (replica.flush(), tempfile::tempdir().unwrap());
+    pin(replica.directory.path(), mark, pinned.path()).unwrap();
+    let seal_within = |time| {
+        seal_pinned(
+            pinned.path(),
+            Settings::default(),
+            NOW,
+            Instant::now() + time,
+        )
+    };
+    assert!(seal_within(Duration::ZERO).is_err());
+    assert_eq!(pinned_mark(pinned.path()).unwrap(), mark);
+    seal_within(Duration::from_hours(1)).unwrap();
+    replica.settle();
+    assert!(!replica.segments().is_empty() && segments(pinned.path()) == replica.segments());
+    let mut restored = Storage::new(pinned.path(), Settings::default()).unwrap();
+    restored.open(pinned_mark(pinned.path()).ok()).unwrap();
+    assert!(rows(&restored) == rows(&replica.storage));
+}
+
+#[test]
+fn expiry_drops_segments_and_rewrites_none() {
+    let mut replica = sealed(1_500);
+    let before = replica.segments();
+    for step in (0..800).step_by(25) {
+        expire(&replica.storage.shared, time(step) + AGE.as_millis() as i64).unwrap();
+        replica.round(u64::MAX);
+        replica.flush();
+        assert!(replica.segments().is_subset(&before), "step {step}");
+    }
+    assert!(replica.segments().len() < before.len());
+}
+
+#[test]
+fn deleted_instance_leaves_every_file_also_after_a_restart() {
+    let (mut early, mut late) = (Replica::new(), Replica::new());
+    early.run(0..600);
+    early.storage.change(|rows| rows.forget_instance(7));
+    early.settle();
+    late.run(0..600);
+    late.flush();
+    // Its dead rows remain in the source.
+    let shared = &late.storage.shared;
+    seal(shared, plan(shared, NOW, Extent::All).unwrap()[0]).unwrap();
+    late.storage.change(|rows| rows.forget_instance(7));
+    let mark = late.flush();
+    late.storage.open(Some(mark)).unwrap();
+    assert!(late.has_bytes(7));
+    late.round(2);
+    late.flush();
+    assert!(!late.has_bytes(7) && late.has_bytes(8));
+    late.settle();
+    assert!(late.segments() == early.segments());
+}
+
+#[test]
+fn deletion_during_a_merge_is_erased_from_its_result() {
+    let mut replica = Replica::new();
+    replica.run(0..20);
+    replica.flush();
+    let shared = &replica.storage.shared;
+    let choose = |replaced| {
+        shared.lock().rows.forget_instance(7);
+        shared.snapshot()?;
+        Ok(Merge {
+            replaced,
+            moved: Vec::new(),
+            span: None,
+        })
+    };
+    assert!(execute(shared, choose).unwrap());
+    replica.flush();
+    assert!(replica.has_bytes(7));
+    replica.settle();
+    assert!(!replica.has_bytes(7));
+}
+
+#[test]
+fn only_an_intact_segment_is_reused() {
+    let (replica, other) = (sealed(300), tempfile::tempdir().unwrap());
+    let files = segment_files(replica.directory.path());
+    let (digest, path) = files.first_key_value().unwrap();
+    let links = |number| {
+        link_segment(
+            &files,
+            &other.path().join(format!("part-{number}-{digest:032x}")),
+        )
+    };
+    assert!(links(1));
+    let mut bytes = std::fs::read(path).unwrap();
+    bytes[100] ^= 1;
+    std::fs::write(path, bytes).unwrap();
+    assert!(!links(2));
+}
