@@ -22,8 +22,10 @@ mod exporters;
 mod failover;
 mod failure;
 mod fill;
+mod history;
 mod journal;
 mod large;
+mod order;
 mod overload;
 mod pinned;
 mod report;
@@ -115,6 +117,8 @@ enum Command {
     Large(LargeArguments),
     /// CPU time of the searches for job types, messages and timers, while many instances wait.
     Waits(waits::Arguments),
+    /// The history of realistic orders: size, searches, backups after a change of leader, and restores.
+    History(history::Arguments),
     /// Time from start to ready and memory, without load.
     Startup(BrokerArguments),
     /// A broker has lost its data, or was away: time until it has caught up, and what that costs the
@@ -472,6 +476,7 @@ impl Command {
             | Command::Failover(FailoverArguments { broker, .. })
             | Command::Standby(StandbyArguments { broker, .. })
             | Command::Exporters(ExportersArguments { broker, .. })
+            | Command::History(history::Arguments { broker, .. })
             | Command::Waits(waits::Arguments { broker, .. })
             | Command::Startup(broker) => broker.clone(),
             Command::Large(arguments) => arguments.broker(),
@@ -517,6 +522,7 @@ fn run(command: Command) -> Result<String, Failure> {
             Command::Beside(arguments) => beside::measure(&arguments).await.map(report),
             Command::Journal(arguments) => journal::measure(&arguments).await.map(report),
             Command::Shapes(arguments) => shapes::measure(&arguments).await.map(report),
+            Command::History(arguments) => history::measure(&arguments).await.map(report),
             Command::Waits(arguments) => waits::measure(&arguments).await.map(report),
             Command::Startup(arguments) => startup::measure(&arguments).await.map(report),
             Command::Standby(arguments) => standby::measure(&arguments).await.map(report),
