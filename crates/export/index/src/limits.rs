@@ -90,7 +90,7 @@ pub const SEGMENT_WEIGHT: u64 = if cfg!(test) { 1 << 10 } else { 1 << 20 };
 pub const UNSEALED_WEIGHT: u64 = 256;
 
 /// Less history, about a megabyte, would only grow if it were divided into files.
-pub const SMALL_WEIGHT: u64 = if cfg!(test) { 0 } else { 4_096 };
+pub const SMALL_WEIGHT: u64 = if cfg!(test) { 1 } else { 4_096 };
 
 /// A round leaves one in so many parts of the new history to the next, to write few small segments.
 pub const SEALED_SHARE: u64 = 8;

@@ -14,7 +14,7 @@ use crate::IndexError;
 const TEXT_BYTES: usize = if cfg!(test) { 64 } else { 16 << 10 };
 
 /// The same for long texts in a segment, which compress poorly one by one.
-const LONG_TEXT_BYTES: usize = 4 * TEXT_BYTES;
+const LONG_TEXT_BYTES: usize = 8 * TEXT_BYTES;
 
 /// Texts of a column from which on it is worth while to know where each is.
 const MANY_TEXTS: i64 = if cfg!(test) { 20 } else { 1_000 };
@@ -69,7 +69,7 @@ impl ColumnWriter {
         if let Some(grams) = self.grams.as_mut().filter(|_| part.is_merged()) {
             let last = self.texts.last().unwrap_or_default();
             let same = last.bytes().zip(text.bytes()).take_while(|(a, b)| a == b);
-            grams.add(text, same.count());
+            grams.add(text, same.count(), part.is_segment());
         }
         self.texts.push(text);
         self.count += 1;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use skep_query::limits::PATTERN_CHARACTERS_MAX;
 use skep_query::{Column, Entity};
 
-use super::layout::{Block, ColumnLayout};
+use super::layout::{Block, ColumnLayout, SEGMENT_VERSION};
 use super::numbers::Summary;
 use super::reader::Part;
 use super::writer::PartWriter;
@@ -27,7 +27,7 @@ const BLOCK_BITS: usize = BITS / SECTION_BLOCKS;
 /// Blocks of texts, below which a search reads them all.
 const MANY_BLOCKS: usize = if cfg!(test) { 3 } else { 16 };
 /// Grams that are looked up: more of them hardly exclude further blocks.
-const LOOKED_UP: usize = 12;
+const LOOKED_UP: usize = 24;
 
 const _: () = assert!(SECTION.is_multiple_of(8) && SECTION >= MANY_BLOCKS);
 
@@ -44,7 +44,7 @@ pub struct Grams {
 
 impl Grams {
     /// Adds a text to the current block. Its first `known` bytes are those of a text before.
-    pub fn add(&mut self, text: &str, known: usize) {
+    pub fn add(&mut self, text: &str, known: usize, is_segment: bool) {
         if !self.is_filling {
             self.blocks.push([0; BITS / 64]);
             self.is_filling = true;
@@ -55,9 +55,13 @@ impl Grams {
         let mut set = |bit: usize| bits[bit / 64] |= 1 << (bit % 64);
         let text = text.as_bytes();
         let from = known.saturating_sub(1);
-        text[from..].windows(2).for_each(|two| set(bit_of(two)));
+        text[from..]
+            .windows(2)
+            .for_each(|two| set(bit_of(two, is_segment)));
         let from = known.saturating_sub(3);
-        text[from..].windows(4).for_each(|four| set(bit_of(four)));
+        text[from..]
+            .windows(4)
+            .for_each(|four| set(bit_of(four, is_segment)));
     }
 
     /// Ends the current block.
@@ -109,17 +113,21 @@ impl Grams {
     }
 }
 
-/// The bit of a gram.
-fn bit_of(gram: &[u8]) -> usize {
+/// The bit of a gram. Every pattern also reads the blocks that may have an escape, so in a segment,
+/// where most bits are set, that has a bit of its own.
+fn bit_of(gram: &[u8], is_segment: bool) -> usize {
+    if is_segment && gram == br"\u" {
+        return 0;
+    }
     let number = gram.iter().fold(gram.len() as u64, |number, byte| {
         number << 8 | u64::from(*byte)
     });
     let hash = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-    (hash >> (64 - BITS.ilog2())) as usize
+    ((hash >> (64 - BITS.ilog2())) as usize).max(usize::from(is_segment))
 }
 
 /// The bits of a gram, which is in lower case if `ignores_case`, in each letter case.
-fn variants(gram: &[u8], ignores_case: bool) -> Vec<usize> {
+fn variants(gram: &[u8], ignores_case: bool, is_segment: bool) -> Vec<usize> {
     let mut all = vec![gram.to_vec()];
     for at in (0..gram.len()).filter(|at| ignores_case && gram[*at].is_ascii_lowercase()) {
         let lower = all.len();
@@ -128,16 +136,16 @@ fn variants(gram: &[u8], ignores_case: bool) -> Vec<usize> {
             .iter_mut()
             .for_each(|gram| gram[at].make_ascii_uppercase());
     }
-    all.iter().map(|gram| bit_of(gram)).collect()
+    all.iter().map(|gram| bit_of(gram, is_segment)).collect()
 }
 
 /// A text that contains all of these has a bit of each returned list.
-fn bits_of(contained: &[String], ignores_case: bool) -> Vec<Vec<usize>> {
+fn bits_of(contained: &[String], ignores_case: bool, is_segment: bool) -> Vec<Vec<usize>> {
     let runs = contained.iter().map(String::as_bytes);
     let mut bits: Vec<Vec<usize>> = runs
         .flat_map(|run| run.windows(if run.len() < 4 { 2 } else { 4 }))
         .take(PATTERN_CHARACTERS_MAX)
-        .map(|gram| variants(gram, ignores_case))
+        .map(|gram| variants(gram, ignores_case, is_segment))
         .collect();
     bits.sort_unstable();
     bits.dedup();
@@ -156,7 +164,7 @@ impl Part {
         contained: &[String],
         ignores_case: bool,
     ) -> Result<Option<Vec<usize>>, IndexError> {
-        let bits = bits_of(contained, ignores_case);
+        let bits = bits_of(contained, ignores_case, self.version == SEGMENT_VERSION);
         let of_column = self.column(entity, column);
         let grams = of_column.map_or(&[][..], |column| &column.grams);
         if bits.is_empty() || grams.is_empty() {

@@ -14,7 +14,7 @@ pub const BLOCK_ROWS: usize = if cfg!(test) { 128 } else { 8192 };
 pub const MAGIC: &[u8; 8] = b"SKEPIDX\n";
 /// Version of the format. Files of version 1 have neither hints, grams nor tallies.
 pub const VERSION: u32 = 2;
-/// The version of a segment, which differs only in its compression.
+/// The version of a segment, which differs in its compression and in the bits of its grams.
 pub const SEGMENT_VERSION: u32 = 3;
 /// Bytes before the first block: magic, version, and their checksum.
 pub const HEADER_BYTES: usize = 16;

@@ -28,7 +28,7 @@ pub struct Part {
     pub bytes: u64,
     path: PathBuf,
     file: File,
-    version: u32,
+    pub(super) version: u32,
     tables: Vec<Option<PartTable>>,
     pub(super) cache: Arc<Cache>,
 }

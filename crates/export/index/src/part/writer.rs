@@ -5,6 +5,7 @@ use std::io::{self, BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 
 use skep_governor::{Unsynced, give_way};
+use zstd::zstd_safe::CParameter;
 
 use super::layout::{
     Block, FOOTER_BYTES, HEADER_BYTES, MAGIC, SEGMENT_VERSION, TableLayout, VERSION, digest,
@@ -19,6 +20,8 @@ const BUFFER_BYTES: usize = 256 << 10;
 
 /// Part of a segment's identity: after a change, replicas of two releases share no new segment.
 const ZSTD_LEVEL: i32 = 3;
+/// Shorter matches in random digits cost more than they save.
+const ZSTD_MATCH: CParameter = CParameter::MinMatch(6);
 
 /// A part that is being written.
 pub struct PartWriter {
@@ -76,8 +79,9 @@ impl PartWriter {
 
     /// Creates the file of a segment: a merged part with stronger compression.
     pub fn create_segment(path: &Path) -> Result<PartWriter, IndexError> {
-        let zstd =
-            zstd::bulk::Compressor::new(ZSTD_LEVEL).map_err(IndexError::file("create", path))?;
+        let zstd = zstd::bulk::Compressor::new(ZSTD_LEVEL)
+            .and_then(|mut it| it.set_parameter(ZSTD_MATCH).map(|()| it))
+            .map_err(IndexError::file("create", path))?;
         Ok(PartWriter {
             is_merged: true,
             zstd: Some(zstd),
@@ -160,7 +164,8 @@ impl PartWriter {
             .map_err(IndexError::file("write", &self.path))?;
         let mut tables = std::mem::take(&mut self.tables);
         for table in &mut tables {
-            if table.columns[0].numbers.len() < tallies::MANY_BLOCKS {
+            let blocks = table.columns[0].numbers.len();
+            if blocks < tallies::MANY_BLOCKS && !(self.is_segment() && blocks > 1) {
                 continue;
             }
             let bytes = tallies::encode(table, |block, rows| {

@@ -1,5 +1,6 @@
 //! What a part says about the rows that a condition finds, before any of them is read.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use skep_query::{Column, Entity};
@@ -138,6 +139,21 @@ impl<'a> Known<'a> {
             count,
             is_tallied: passed.is_some(),
         }
+    }
+
+    /// The blocks of a column's dictionary between which the texts of the passing rows are.
+    pub fn text_blocks(&self, column: Column) -> Result<Range<usize>, IndexError> {
+        let summaries = (0..self.table.blocks())
+            .filter(|block| self.block(*block).share > Share::None)
+            .map(|block| self.summary(column, block));
+        let ends = summaries
+            .filter(|it| it.max != NULL)
+            .map(|it| (it.min, it.max));
+        let Some((min, max)) = ends.reduce(|a, b| (a.0.min(b.0), a.1.max(b.1))) else {
+            return Ok(0..0);
+        };
+        let block_of = |text| self.live.part.text_block_of(self.entity, column, text);
+        Ok(block_of(min)?..block_of(max)? + 1)
     }
 
     /// What is known about a column in the rows of a block that pass.

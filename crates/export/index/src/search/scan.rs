@@ -10,7 +10,7 @@ use super::condition::{Joined, Node, all, any, not, resolve};
 use super::known::Known;
 use super::ranges::{Ranges, Share};
 use super::source::{Selection, Source};
-use super::text_test::Effort;
+use super::text_test::{Effort, Scope};
 use crate::IndexError;
 use crate::limits::{COUNTING, RELATED_BLOCKS};
 use crate::memory::NULL;
@@ -91,11 +91,25 @@ impl<'a> Scan<'a> {
         node: &Node,
         effort: Effort,
     ) -> Result<Node, IndexError> {
+        self.translate((entity, part), node, effort, &[])
+    }
+
+    /// The result need only be right for rows that pass all of `given`.
+    fn translate(
+        &self,
+        (entity, part): (Entity, usize),
+        node: &Node,
+        effort: Effort,
+        given: &[&[Node]],
+    ) -> Result<Node, IndexError> {
         // A constant that decides the result spares the dictionary scans after it.
         let each = |nodes: &[Node], decisive: bool| {
             let mut translated = Vec::new();
             for node in nodes {
-                translated.push(self.try_in_part(entity, part, node, effort)?);
+                let before = if decisive { &[][..] } else { &translated[..] };
+                let next =
+                    self.translate((entity, part), node, effort, &[given, &[before]].concat())?;
+                translated.push(next);
                 if matches!(translated.last(), Some(Node::Constant(value)) if *value == decisive) {
                     break;
                 }
@@ -105,10 +119,17 @@ impl<'a> Scan<'a> {
         Ok(match node {
             Node::All(nodes) => all(each(nodes, false)?),
             Node::Any(nodes) => any(each(nodes, true)?),
-            Node::Not(node) => not(self.try_in_part(entity, part, node, effort)?),
+            Node::Not(node) => not(self.translate((entity, part), node, effort, given)?),
             Node::Text(column, test) => {
+                let blocks = &|| {
+                    let given = all(given.concat());
+                    Known::new(self, entity, part, &given)?
+                        .map_or(Ok(0..0), |it| it.text_blocks(*column))
+                };
                 let part = &self.snapshot.parts[part].part;
-                match test.in_part(part, (entity, *column), effort, || self.check())? {
+                match test.in_part(part, (entity, *column), Scope { effort, blocks }, || {
+                    self.check()
+                })? {
                     Some(ranges) => in_blocks(part, entity, *column, &Rc::new(ranges))?,
                     None => node.clone(),
                 }

@@ -26,6 +26,25 @@ pub enum Effort {
     Full,
 }
 
+/// How much of a dictionary is read.
+#[derive(Clone, Copy)]
+pub struct Scope<'a> {
+    pub effort: Effort,
+    /// The blocks with the texts of rows that can pass the rest of the condition.
+    pub blocks: &'a dyn Fn() -> Result<Range<usize>, IndexError>,
+}
+
+impl Scope<'_> {
+    /// The blocks that matter. For few candidates, finding out takes longer than reading them.
+    fn among(&self, candidates: usize) -> Result<Range<usize>, IndexError> {
+        if candidates > 2 * FEW_BLOCKS {
+            (self.blocks)()
+        } else {
+            Ok(0..usize::MAX)
+        }
+    }
+}
+
 /// A test of a text.
 #[derive(Debug)]
 pub enum TextTest {
@@ -126,7 +145,7 @@ impl TextTest {
         &self,
         part: &Part,
         (entity, column): (Entity, Column),
-        effort: Effort,
+        scope: Scope<'_>,
         check: impl Fn() -> Result<(), IndexError>,
     ) -> Result<Option<Ranges>, IndexError> {
         let mut blocks = 0..part.text_blocks(entity, column);
@@ -134,10 +153,10 @@ impl TextTest {
         match self {
             TextTest::ILike(pattern) => {
                 let candidates = [Candidates::like_ignoring_case(pattern)];
-                return self.among(candidates, part, (entity, column), effort, check);
+                return self.among(candidates, part, (entity, column), scope, check);
             }
             TextTest::Json(test) => {
-                return self.json_in_part(test, part, (entity, column), effort, check);
+                return self.json_in_part(test, part, (entity, column), scope, check);
             }
             TextTest::OneOf(texts) if texts.len() <= 4 * blocks.len() => {
                 for text in texts {
@@ -165,9 +184,11 @@ impl TextTest {
             }
             _ => {}
         }
-        let blocks = self.blocks(part, (entity, column), blocks)?;
+        let mut blocks = self.blocks(part, (entity, column), blocks)?;
+        let wanted = scope.among(blocks.len())?;
+        blocks.retain(|block| wanted.contains(block));
         let few = FEW_BLOCKS.max(part.text_blocks(entity, column) / FEW_SHARE);
-        if effort == Effort::Little && blocks.len() > few {
+        if scope.effort == Effort::Little && blocks.len() > few {
             return Ok(None);
         }
         for block in &blocks {
@@ -186,7 +207,7 @@ impl TextTest {
         test: &JsonTest,
         part: &Part,
         field: (Entity, Column),
-        effort: Effort,
+        scope: Scope<'_>,
         check: impl Fn() -> Result<(), IndexError>,
     ) -> Result<Option<Ranges>, IndexError> {
         // Values are looked up one by one, unless a single scan is cheaper.
@@ -200,12 +221,13 @@ impl TextTest {
             let effort = if containers == 0 {
                 Effort::Full
             } else {
-                effort
+                scope.effort
             };
+            let scope = Scope { effort, ..scope };
             let each = values.iter().map(|value| Candidates::equal_to(value));
-            return self.among(each, part, field, effort, check);
+            return self.among(each, part, field, scope, check);
         }
-        self.among([Candidates::of(test)], part, field, effort, check)
+        self.among([Candidates::of(test)], part, field, scope, check)
     }
 
     /// Like [`TextTest::in_part`], testing only candidates.
@@ -214,15 +236,17 @@ impl TextTest {
         each: impl IntoIterator<Item = Candidates>,
         part: &Part,
         (entity, column): (Entity, Column),
-        effort: Effort,
+        scope: Scope<'_>,
         check: impl Fn() -> Result<(), IndexError>,
     ) -> Result<Option<Ranges>, IndexError> {
         let few = FEW_BLOCKS.max(part.text_blocks(entity, column) / FEW_SHARE);
         let mut passed = Vec::new();
         for candidates in each {
             check()?;
-            let blocks = candidates.blocks(part, (entity, column), FEW_BLOCKS)?;
-            if effort == Effort::Little && blocks.len() > few {
+            let mut blocks = candidates.blocks(part, (entity, column), FEW_BLOCKS)?;
+            let wanted = scope.among(blocks.len())?;
+            blocks.retain(|block, _| wanted.contains(block));
+            if scope.effort == Effort::Little && blocks.len() > few {
                 return Ok(None);
             }
             for (block, spans) in &blocks {

@@ -8,9 +8,10 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use skep_exporter::Mark;
+use skep_query::json::{Check, JsonTest, Selector};
 use skep_query::{
-    AuditLogColumn as Audit, Column, Condition, Entity, ProcessInstanceColumn as Instance, Search,
-    VariableColumn as Variable,
+    AuditLogColumn as Audit, Column, Condition, Entity, Pattern, ProcessInstanceColumn as Instance,
+    Search, Test, VariableColumn as Variable,
 };
 
 use super::{ask, new, search};
@@ -289,4 +290,46 @@ fn only_an_intact_segment_is_reused() {
     bytes[100] ^= 1;
     std::fs::write(path, bytes).unwrap();
     assert!(!links(2));
+}
+
+#[test]
+fn pattern_finds_escapes_and_reads_only_the_values_of_its_variable() {
+    let mut replica = Replica::new();
+    replica.storage.change(|rows| {
+        for key in 0..400 {
+            rows.insert(Entity::ProcessInstance, key)
+                .set(Instance::EndDate, time(key));
+            let name =
+                [r#""Novak""#, r#""N\u006fvak""#, r#""Meier""#, r#""Rossi""#][key as usize % 4];
+            let list = format!("[{name},{}]", random(key));
+            for (row, name, value) in [(0, "name", name), (1, "list", &list)] {
+                rows.insert(Entity::Variable, key * 2 + row)
+                    .set(Variable::ProcessInstanceKey, key)
+                    .set_text(Variable::Name, name)
+                    .set_text(Variable::Value, value);
+            }
+        }
+    });
+    replica.settle();
+    let like = Test::Json(JsonTest {
+        selector: Selector::Root,
+        check: Check::Like(Pattern::new("*Novak*")),
+    });
+    let like = Condition::Field("value".to_owned(), like);
+    let read = || replica.storage.index().statistics().blocks_read;
+    let [name, list] = ["name", "list"].map(|name| {
+        let (before, named) = (read(), Condition::is("name", name));
+        for test in [like.clone(), !like.clone()] {
+            let found = super::count(
+                &replica.storage,
+                Entity::Variable,
+                named.clone().and(test),
+                &[],
+            );
+            assert_eq!(found[0].count, 200, "{name}");
+        }
+        read() - before
+    });
+    // The cache would have all blocks if the first search had read the lists.
+    assert!(name > 0 && list > 10, "{name} and {list} blocks");
 }

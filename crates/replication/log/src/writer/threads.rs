@@ -65,6 +65,7 @@ impl Threads {
 mod tests {
     use std::path::Path;
     use std::sync::mpsc;
+    use std::time::Duration;
 
     use bytes::Bytes;
 
