@@ -14,9 +14,9 @@ use crate::sinks::servers::eventually;
 const MODEL: &str = r#"<definitions xmlns="http://www.omg.org/spec/BPMN/20100524/MODEL" xmlns:z="http://camunda.org/schema/zeebe/1.0" targetNamespace="t">
 <message id="m" name="m"><extensionElements><z:subscription correlationKey="=customer + string(depth)"/></extensionElements></message>
 <process id="p" isExecutable="true"><startEvent id="s"/><exclusiveGateway id="g" default="last"/><receiveTask id="r" messageRef="m"/>
-<callActivity id="c"><extensionElements><z:calledElement processId="p" propagateAllChildVariables="false"/>
+<callActivity id="c"><extensionElements><z:calledElement processId='="p"' propagateAllChildVariables="false"/>
 <z:ioMapping><z:input source="=depth + 1" target="depth"/></z:ioMapping></extensionElements></callActivity>
-<sequenceFlow id="first" sourceRef="s" targetRef="g"/><sequenceFlow id="last" sourceRef="g" targetRef="r"/><sequenceFlow id="back" sourceRef="c" targetRef="r"/>
+<sequenceFlow id="in" sourceRef="s" targetRef="g"/><sequenceFlow id="last" sourceRef="g" targetRef="r"/><sequenceFlow id="back" sourceRef="c" targetRef="r"/>
 <sequenceFlow id="deeper" sourceRef="g" targetRef="c"><conditionExpression>=depth != 2</conditionExpression></sequenceFlow></process></definitions>"#;
 
 fn found(port: u16, entity: &str, filter: &Value, count: usize) -> Vec<Value> {
