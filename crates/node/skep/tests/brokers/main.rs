@@ -42,7 +42,6 @@ mod failover;
 mod feature_level;
 mod histories;
 mod history;
-mod history_deletion;
 mod history_retention;
 mod history_segments;
 mod identity_recovery;
