@@ -93,6 +93,12 @@ impl ClusterClock {
         (state.agreed, state.is_disputed, state.is_pending) = (Some(origin_ms), is_disputed, false);
     }
 
+    /// Returns to the system clock, because no broker is left to compare it with.
+    pub fn forget_peers(&self) {
+        let mut state = self.state();
+        (state.agreed, state.is_disputed) = (None, false);
+    }
+
     /// Whether other brokers vouch for the time, and it has not just jumped ahead: clocks with a
     /// common source are wrong together.
     pub fn is_confirmed(&self) -> bool {
@@ -182,5 +188,13 @@ mod tests {
         assert!(!clock.allows_deletion());
         clock.agree(clock.system_origin_ms(), false);
         assert!(clock.allows_deletion());
+    }
+
+    #[test]
+    fn last_broker_follows_its_system_clock() {
+        let clock = ClusterClock::default();
+        clock.agree(clock.system_origin_ms() - 3_600_000, true);
+        clock.forget_peers();
+        assert!(!clock.is_wrong() && !clock.is_confirmed() && clock.allows_deletion());
     }
 }

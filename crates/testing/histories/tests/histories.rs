@@ -72,6 +72,22 @@ fn former_failures_stay_fixed() {
 }
 
 #[test]
+fn removed_brokers_leave_no_routing_record_or_clock_behind() {
+    for (seed, event) in [
+        (588_366_716, "Replace([Empty"),
+        (588_366_800, "Replace([RolledBack"),
+        (215_373_142, "Skew"),
+    ] {
+        let trace = assert_passes(&format!("--seed={seed} --verbose"));
+        assert!(
+            trace
+                .split_once("Scale(")
+                .is_some_and(|(_, later)| later.contains(event))
+        );
+    }
+}
+
+#[test]
 fn a_clone_whose_clock_is_behind_leaves_the_past_to_its_original() {
     let trace = assert_passes("--seed=651177888 --verbose");
     let (_, later) = trace.split_once("Skew { ms: -").unwrap_or_default();

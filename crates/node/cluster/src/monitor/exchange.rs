@@ -29,6 +29,13 @@ pub async fn run(router: &Router, is_broker: bool) {
         let others = Vec::from_iter(answers.iter().flatten().copied());
         if is_broker && !others.is_empty() {
             compare(router, &others, &mut confirmed);
+        } else if router.view.topology().cluster_size() == 1 {
+            // The cluster may have shrunk, and no later comparison would correct the last one.
+            clock.forget_peers();
+            confirmed = None;
+            let mut observed = router.local.observations.lock();
+            observed.is_time_disputed = false;
+            (observed.own.is_clock_confirmed, observed.own.is_clock_wrong) = (false, false);
         }
         // An earlier release refuses the request.
         let is_refused = answers

@@ -65,6 +65,10 @@ impl World {
     }
 
     pub fn delete_backup(&mut self, id: u64) -> Check {
+        if self.faults.skew {
+            // A clock that has jumped ahead makes retention due.
+            self.check_promises()?;
+        }
         let path = format!("/actuator/backupRuntime/{id}");
         self.attend(|world| world.primary.admin().call("DELETE", &path, &Value::Null))?;
         for promise in self.withdraw_broken()? {
