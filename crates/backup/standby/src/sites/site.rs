@@ -421,7 +421,8 @@ impl Site {
                     self.progress(&format!("retrying to fence the old primary: {error}"));
                     continue;
                 }
-                if timeline.cause == Cause::Promotion && timeline.number > 0 {
+                if timeline.number > 0 {
+                    // It also confirms this site's data at a start without the key.
                     // Without a lease, a failure only delays the marker until this site runs.
                     let marking = bounded(other_part::mark(&*self.revisions.store, history));
                     let _ = timeout(POLL_TIMEOUT, marking).await;

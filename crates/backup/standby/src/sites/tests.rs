@@ -64,6 +64,22 @@ fn running_primary_with_a_key_obeys_an_unencrypted_promotion() {
     });
 }
 
+#[test]
+fn encrypted_switchover_shows_without_the_key_before_the_new_primary_runs() {
+    run(None, async {
+        let (plain, key) = (
+            Arc::new(MemoryBlobStore::new()),
+            MasterKey::parse(&"b".repeat(64)).unwrap(),
+        );
+        let mut world = World::on(Arc::new(SealedStore::new(plain.clone(), key))).await;
+        world.start(PLAIN);
+        world.standby("west", 3).switchover().await.unwrap();
+        pass(5).await;
+        let new = world.facts().sealed[0].log.clone();
+        assert!(other_part::replaces(&*plain, LOG, &new).await.unwrap());
+    });
+}
+
 #[derive(Clone, Copy, Debug)]
 enum Trouble {
     LostAnswer,

@@ -227,7 +227,10 @@ pub struct World {
 impl World {
     /// A primary that owns a store and is not running.
     pub async fn new() -> World {
-        let bucket: BlobRef = Arc::new(MemoryBlobStore::new());
+        World::on(Arc::new(MemoryBlobStore::new())).await
+    }
+
+    pub async fn on(bucket: BlobRef) -> World {
         let mut world = World {
             store: Arc::new(FaultyBlobStore::new(bucket.clone(), Plan::None)),
             bucket: bucket.clone(),
