@@ -5,12 +5,13 @@
 //! as much as a read of the store, and more with every run: a scan opens each run that contains
 //! part of the table.
 //!
-//! **Invariant**: at any moment, no readable key of a table is above its bound. Bounds only grow,
-//! so they are valid for snapshots too, and they grow before the new keys become visible. They are
-//! stored as a pair of the run, like the metadata. A deleted key may remain the bound.
+//! **Invariant**: at any moment, no readable key of a table is above its bound. The bounds that
+//! readers use only grow, so they are valid for snapshots too, and they grow before the new keys
+//! become visible. They are stored as a pair of the run, like the metadata. A deleted key may remain
+//! the stored bound until the next full compaction.
 
 use std::collections::BTreeMap;
-use std::sync::{PoisonError, RwLock};
+use std::sync::{Mutex, PoisonError, RwLock};
 
 use skep_state::KeyRange;
 
@@ -21,14 +22,25 @@ const LENGTH_BYTES: usize = 2;
 
 /// The bounds of a store's tables. Stores of format 1 have none, so every read looks into them.
 #[derive(Debug, Default)]
-pub(crate) struct Ends(RwLock<Option<Tables>>);
+pub(crate) struct Ends {
+    known: RwLock<Option<Tables>>,
+    /// Valid only for the latest content.
+    stored: Mutex<Tables>,
+}
 
 type Tables = BTreeMap<u8, Vec<u8>>;
 
 impl Ends {
     /// The bounds of an empty store.
     pub(crate) fn of_nothing() -> Ends {
-        Ends(RwLock::new(Some(Tables::new())))
+        Ends::of(Tables::new())
+    }
+
+    fn of(tables: Tables) -> Ends {
+        Ends {
+            known: RwLock::new(Some(tables.clone())),
+            stored: Mutex::new(tables),
+        }
     }
 
     /// Decodes the latest bounds. The error says what is wrong.
@@ -48,22 +60,24 @@ impl Ends {
             }
             bytes = rest;
         }
-        Ok(Ends(RwLock::new(Some(tables))))
+        Ok(Ends::of(tables))
     }
 
     /// Raises the bounds by the last keys of a run, and returns their new encoding to be written
     /// with it; `None` if the store has no bounds.
     pub(crate) fn raise(&self, run: Tables) -> Option<Vec<u8>> {
-        let mut known = self.0.write().unwrap_or_else(PoisonError::into_inner);
-        let known = known.as_mut()?;
-        for (table, key) in run {
-            let end = known.entry(table).or_default();
-            if *end < key {
-                *end = key;
+        let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
+        let mut stored = self.stored.lock().unwrap_or_else(PoisonError::into_inner);
+        for ends in [known.as_mut()?, &mut stored] {
+            for (table, key) in &run {
+                let end = ends.entry(*table).or_default();
+                if *end < *key {
+                    end.clone_from(key);
+                }
             }
         }
         let mut bytes = Vec::new();
-        for key in known.values() {
+        for key in stored.values() {
             let length = u16::try_from(key.len()).expect("keys of a run have no more bytes");
             bytes.extend_from_slice(&length.to_le_bytes());
             bytes.extend_from_slice(key);
@@ -71,9 +85,24 @@ impl Ends {
         Some(bytes)
     }
 
+    /// Lowers the bounds to be stored to the last key of each table. Returns whether there were any.
+    /// The store must not change meanwhile.
+    pub(crate) fn tighten<E>(
+        &self,
+        last_key: impl Fn(u8) -> Result<Option<Vec<u8>>, E>,
+    ) -> Result<bool, E> {
+        let stored = || self.stored.lock().unwrap_or_else(PoisonError::into_inner);
+        let (before, mut exact) = (stored().clone(), Tables::new());
+        for table in before.keys() {
+            exact.extend(last_key(*table)?.map(|key| (*table, key)));
+        }
+        *stored() = exact;
+        Ok(!before.is_empty())
+    }
+
     /// Whether the key certainly does not exist.
     pub(crate) fn excludes(&self, key: &[u8]) -> bool {
-        let known = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let known = self.known.read().unwrap_or_else(PoisonError::into_inner);
         match (known.as_ref(), key.first()) {
             (Some(known), Some(table)) => known.get(table).is_none_or(|end| end.as_slice() < key),
             _ => false,

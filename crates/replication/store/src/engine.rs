@@ -6,7 +6,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, TryLockError};
 
 use lsm_tree::config::{BlockSizePolicy, CompressionPolicy, PinningPolicy};
@@ -21,7 +21,7 @@ use crate::manifest::TableEntry;
 use crate::options::SharedCache;
 use crate::pauses::Pauses;
 use crate::prints::Prints;
-use crate::run::META_KEY;
+use crate::run::{META_KEY, Run};
 use crate::version::Version;
 use crate::{check, manifest, marker, merges, snapshot};
 
@@ -50,6 +50,8 @@ pub(crate) struct Engine {
     pub(crate) awaited: Arc<Awaited>,
     /// Whether the next compaction merges all tables.
     pub(crate) wants_full_compaction: AtomicBool,
+    /// Full compactions that have left no deleted data.
+    pub(crate) full_compactions: AtomicU64,
     /// The error after which every operation fails.
     failed: OnceLock<StateError>,
     /// Fingerprints of the table files.
@@ -177,6 +179,7 @@ impl Engine {
             changing: Mutex::default(),
             awaited: Arc::default(),
             wants_full_compaction: AtomicBool::new(false),
+            full_compactions: AtomicU64::new(0),
             failed: OnceLock::new(),
             prints: Mutex::default(),
             unread: Mutex::default(),
@@ -334,14 +337,24 @@ impl Engine {
         if !lock(&self.unread).is_empty() {
             return Ok(false);
         }
+        let is_full = self.wants_full_compaction.swap(false, Ordering::Relaxed);
+        if is_full {
+            self.change(|| Run::tighten_ends(self))?;
+        }
         let before = self.tree.current_version().id();
         let strategy = merges::strategy(&self.tree);
         let oldest = self.oldest_needed();
-        let compact = || match self.wants_full_compaction.swap(false, Ordering::Relaxed) {
+
+        let sequence = self.current().sequence;
+        let compact = || match is_full {
             true => self.tree.major_compact(merges::TABLE_BYTES, oldest),
             false => self.tree.compact(strategy, oldest),
         };
         self.change(|| self.guard("compact", compact))?;
+        // A snapshot keeps deleted values, or the tables that had them.
+        if is_full && oldest == sequence && self.tree.version_free_list_len() == 0 {
+            self.full_compactions.fetch_add(1, Ordering::Relaxed);
+        }
         Ok(self.tree.current_version().id() != before)
     }
 

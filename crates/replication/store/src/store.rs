@@ -72,6 +72,13 @@ impl PartitionStore {
         write_back.compact(&(self as Arc<dyn Compact>));
     }
 
+    /// Counts the merges of all tables after which no file had deleted data.
+    pub fn full_compactions(&self) -> u64 {
+        self.engine
+            .full_compactions
+            .load(std::sync::atomic::Ordering::Relaxed)
+    }
+
     /// Statistics for metrics.
     pub fn stats(&self) -> StoreStats {
         self.engine.current().stats
