@@ -42,6 +42,7 @@ mod failover;
 mod feature_level;
 mod histories;
 mod history;
+mod history_deletion;
 mod history_retention;
 mod history_segments;
 mod identity_recovery;
