@@ -46,8 +46,9 @@ fn is_standby(site: &Site) -> bool {
         .all(|broker| status(site, broker).is_ok_and(|it| it.role == SiteRole::Standby))
 }
 
-fn await_promotable(site: &Site, expected: bool) -> Check {
+fn await_promotable(site: &mut Site, expected: bool) -> Check {
     eventually(|| {
+        site.supervise()?;
         let problems = status(site, 0)?.problems;
         let is_refused = problems.iter().any(|it| it.contains("cannot be promoted"));
         ensure!(
