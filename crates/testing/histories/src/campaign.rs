@@ -12,6 +12,7 @@ use rustix::thread::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity}
 
 use crate::checks::costs::REMOTE_LATENCY;
 use crate::operations::Operation;
+use crate::operations::choice::Kind;
 use crate::plants::PLANTS;
 use crate::platform::{Platform, simulated};
 use crate::scenarios::{self, Scenario};
@@ -34,6 +35,9 @@ struct Arguments {
     /// Operations in each history
     #[arg(long, default_value_t = 6)]
     steps: u32,
+    /// Give these kinds of operations ten times their weight
+    #[arg(long, value_enum, value_delimiter = ',', conflicts_with = "scenario")]
+    focus: Vec<Kind>,
     /// Run a fixed sequence of operations instead
     #[arg(long, value_enum)]
     scenario: Option<Scenario>,
@@ -186,7 +190,7 @@ impl Arguments {
                 steps.into_iter().try_for_each(|step| world.step(step))?;
             }
             None => (0..self.steps).try_for_each(|_| {
-                let step = world.choose();
+                let step = world.choose(&self.focus);
                 world.step(step)
             })?,
         }

@@ -40,17 +40,33 @@ pub fn random_settings(random: &mut SmallRng) -> Settings {
     }
 }
 
+/// A kind of operations.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Kind {
+    Routine,
+    Restores,
+    Volumes,
+    Standby,
+    Scaling,
+    Ownership,
+}
+
 impl World {
-    pub fn choose(&mut self) -> Step {
-        let weighted = [
-            self.routine_operations(),
-            self.restore_operations(),
-            self.volume_operations(),
-            self.standby_operations(),
-            self.scaling_operations(),
-            self.ownership_operations(),
-        ]
-        .concat();
+    pub fn choose(&mut self, focus: &[Kind]) -> Step {
+        let kinds = [
+            (Kind::Routine, self.routine_operations()),
+            (Kind::Restores, self.restore_operations()),
+            (Kind::Volumes, self.volume_operations()),
+            (Kind::Standby, self.standby_operations()),
+            (Kind::Scaling, self.scaling_operations()),
+            (Kind::Ownership, self.ownership_operations()),
+        ];
+        let weighted = Vec::from_iter(kinds.into_iter().flat_map(|(kind, operations)| {
+            let factor = if focus.contains(&kind) { 10 } else { 1 };
+            operations
+                .into_iter()
+                .map(move |(weight, it)| (weight * factor, it))
+        }));
         let random = &mut self.random;
         let operation = weighted
             .choose_weighted(random, |(weight, _)| *weight)
