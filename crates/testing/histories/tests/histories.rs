@@ -88,6 +88,12 @@ fn removed_brokers_leave_no_routing_record_or_clock_behind() {
 }
 
 #[test]
+fn replica_on_an_empty_volume_adopts_the_routing_of_its_grown_cluster() {
+    let trace = assert_passes("--seed=511289781 --verbose --log=skep_broker::scaling=info");
+    assert!(trace.contains("restarts with the routing of its cluster"));
+}
+
+#[test]
 fn a_clone_whose_clock_is_behind_leaves_the_past_to_its_original() {
     let trace = assert_passes("--seed=651177888 --verbose");
     let (_, later) = trace.split_once("Skew { ms: -").unwrap_or_default();

@@ -2,6 +2,8 @@
 //!
 //! **Invariants**
 //! - A replica that cannot start is marked as failed, and the others continue.
+//! - A replica routes as the layout does. One that has started with the configuration's routing, on
+//!   an empty volume, restarts if its cluster turns out to have another.
 //! - If the data directory belongs to another broker, no replica starts.
 //! - Data is deleted only if a change has taken it out of the durable record, and another broker
 //!   leads its partition.
@@ -12,6 +14,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use skep_admin::layout::Routing;
 use skep_cluster::partition::Partition;
 use skep_cluster::roll_call::Verdict;
 use skep_data_dir::ownership::Ownership;
@@ -46,7 +49,8 @@ pub struct Supervisor {
 
 struct State {
     waiting: BTreeMap<PartitionId, Receiver>,
-    running: BTreeMap<PartitionId, ReplicaThread>,
+    /// Each with the routing that it has started with.
+    running: BTreeMap<PartitionId, (ReplicaThread, Routing)>,
     roll_call: RollCall,
     is_stopped: bool,
 }
@@ -132,6 +136,15 @@ impl Supervisor {
         for partition in local.partitions.iter() {
             if !wanted.contains(&partition.id.0) {
                 self.stop_replica(&mut state, &partition).await;
+            } else if let Some((_, own)) = state.running.get(&partition.id)
+// A replica learns of added partitions from its log.
+&& (own.message_partitions != layout.routing.message_partitions || own.active_partitions > layout.routing.active_partitions)
+            {
+                info!(
+                    partition = partition.id.0,
+                    "the replica restarts with the routing of its cluster"
+                );
+                self.prepare_restart(&mut state, &partition).await;
             }
         }
         for id in wanted.iter().copied().map(PartitionId) {
@@ -218,8 +231,11 @@ impl Supervisor {
         parts.router.view.set_problem(id, None);
         ownership.write();
         partition.is_waiting.store(false, Ordering::Release);
+        let routing = parts.config.cluster.layout().routing;
         let thread = (self.start)(Arc::clone(partition), receiver, forced_voters).await;
-        state.running.extend(thread.map(|thread| (id, thread)));
+        state
+            .running
+            .extend(thread.map(|thread| (id, (thread, routing))));
         self.place_replicas();
     }
 
@@ -244,7 +260,7 @@ impl Supervisor {
         let local = Arc::clone(&parts.router.local);
         partition.inbox.push(Event::Stop);
         state.waiting.remove(&id);
-        let thread = state.running.remove(&id);
+        let thread = state.running.remove(&id).map(|(thread, _)| thread);
         let stopped = tokio::task::spawn_blocking(move || {
             thread.into_iter().for_each(ReplicaThread::join);
             let local = &parts.router.local;
@@ -328,7 +344,17 @@ impl Supervisor {
         let Some(partition) = local.partitions.get(id).filter(|_| !state.is_stopped) else {
             return;
         };
-        self.stop_replica(&mut state, &partition).await;
+        self.prepare_restart(&mut state, &partition).await;
+        if let Some(partition) = local.partitions.get(id) {
+            self.start_waiting(&mut state, &partition, Some(voters))
+                .await;
+        }
+    }
+
+    /// Stops a replica, and lets it wait for its next start.
+    async fn prepare_restart(&self, state: &mut State, partition: &Partition) {
+        let (local, id) = (&self.parts.router.local, partition.id);
+        self.stop_replica(state, partition).await;
         let closed = async {
             while self.is_open(id) {
                 sleep(ROUND_INTERVAL / 10).await;
@@ -337,10 +363,6 @@ impl Supervisor {
         // If it stays open, the start reports that.
         let _ = timeout(CLOSE_TIMEOUT, closed).await;
         state.waiting.insert(id, local.add_partition(id));
-        if let Some(partition) = local.partitions.get(id) {
-            self.start_waiting(&mut state, &partition, Some(voters))
-                .await;
-        }
     }
 
     /// Asks all replicas to stop, and returns their threads.
@@ -351,6 +373,9 @@ impl Supervisor {
         for partition in self.parts.router.local.partitions.iter() {
             partition.inbox.push(Event::Stop);
         }
-        std::mem::take(&mut state.running).into_values().collect()
+        std::mem::take(&mut state.running)
+            .into_values()
+            .map(|(thread, _)| thread)
+            .collect()
     }
 }
