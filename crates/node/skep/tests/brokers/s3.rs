@@ -48,10 +48,12 @@ fn emptied_manifest_does_not_affect_other_backups() {
     let root = tempfile::tempdir().unwrap();
     let s3 = S3::start(root.path());
     let place = place_for(&s3.endpoint(), 1);
-    let broker = place.start();
+    let mut broker = place.start();
     deploy_and_start(&place, 5);
     place.skep(&["backup", "take", "1", "--wait"]);
     place.skep(&["backup", "take", "2", "--wait"]);
+    // The cluster manifest follows a moment after the backup is complete.
+    broker.line("the backup of all partitions is complete backup=2");
     assert_eq!(broker.stop(), Some(0));
     let backup = format!("{BUCKET}/clusters/one/backups/{:020}", 2);
     for manifest in ["manifest.json", "partition-00001.json"] {
