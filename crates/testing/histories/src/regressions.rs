@@ -141,6 +141,32 @@ const PLAIN: &[&[Operation]] = &[
         KillStandby { loses_volume: true },
         ChangeRoles(RoleChange::Switchover),
     ],
+    // The volumes of a former cluster that had added partitions.
+    &[
+        Scale(
+            Change::Resize {
+                brokers: 3,
+                added_partitions: 2,
+            },
+            Disturbance::None,
+        ),
+        Scale(
+            Change::Resize {
+                brokers: 1,
+                added_partitions: 2,
+            },
+            Disturbance::None,
+        ),
+        Replace([Empty; 3]),
+        Scale(
+            Change::Resize {
+                brokers: 3,
+                added_partitions: 0,
+            },
+            Disturbance::LoseVolume,
+        ),
+        Scale(Change::Excursion, Disturbance::BrokenDisks),
+    ],
 ];
 
 /// The store fails when one of these operations changes its history.

@@ -72,12 +72,8 @@ fn former_failures_stay_fixed() {
 }
 
 #[test]
-fn removed_brokers_leave_no_routing_record_or_clock_behind() {
-    for (seed, event) in [
-        (588_366_716, "Replace([Empty"),
-        (588_366_800, "Replace([RolledBack"),
-        (215_373_142, "Skew"),
-    ] {
+fn removed_brokers_leave_no_record_or_clock_behind() {
+    for (seed, event) in [(588_366_800, "Replace([RolledBack"), (215_373_142, "Skew")] {
         let trace = assert_passes(&format!("--seed={seed} --verbose"));
         assert!(
             trace
