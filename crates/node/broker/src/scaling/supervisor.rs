@@ -137,9 +137,10 @@ impl Supervisor {
             if !wanted.contains(&partition.id.0) {
                 self.stop_replica(&mut state, &partition).await;
             } else if let Some((_, own)) = state.running.get(&partition.id)
-// A replica learns of added partitions from its log.
-&& (own.message_partitions != layout.routing.message_partitions || own.active_partitions > layout.routing.active_partitions)
+                && (own.message_partitions != layout.routing.message_partitions
+                    || own.active_partitions > layout.routing.active_partitions)
             {
+                // A growth needs no restart: a replica learns of added partitions from its log.
                 info!(
                     partition = partition.id.0,
                     "the replica restarts with the routing of its cluster"
