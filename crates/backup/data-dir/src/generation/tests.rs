@@ -334,6 +334,11 @@ fn offline_restore_is_whole_or_interrupted_after_a_crash() {
             None => Ok(()),
         };
         let has_crashed = crash::after(changes, restore);
+        // A child process of another test holds the lock between its fork and its exec.
+        for name in names(root.path()).unwrap() {
+            let file = fs::File::open(root.path().join(name)).unwrap();
+            file.lock().and_then(|()| file.unlock()).unwrap();
+        }
         assert!(DataDir::open(root.path()).is_err() || root.path().join(PARTITIONS).exists());
         restore().unwrap();
         start(&places).unwrap();
