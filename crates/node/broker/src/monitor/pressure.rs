@@ -132,7 +132,10 @@ impl Pressure {
             let stats = store.stats();
             let (before, since, is_done) = self.stores.entry(id).or_insert((stats, now, false));
             if *before != stats {
-                (*before, *since, *is_done) = (stats, now, false);
+                // The compaction itself adds one entry while a backup pins the store.
+                *is_done &= stats.tombstones == before.tombstones
+                    && stats.entries.abs_diff(before.entries) <= 1;
+                (*before, *since) = (stats, now);
             }
             // A tombstone hides one value.
             let dead = (2.0 * stats.tombstones as f64 / stats.entries.max(1) as f64).min(1.0);
