@@ -10,6 +10,7 @@ import { features } from "./api/me.ts";
 import { useFreshness, useLoaded } from "./live.ts";
 import { go, usePlace } from "./router.ts";
 import { Account } from "./ui/account.tsx";
+import { IncompleteBanner } from "./ui/incomplete.tsx";
 import { type Site, SiteBanner } from "./ui/standby.tsx";
 import { TenantSelect } from "./ui/tenant.tsx";
 import { duration } from "./ui/time.tsx";
@@ -132,6 +133,7 @@ export function Shell({ children, roleChanged }: Properties) {
         <main id="main" tabIndex={-1}>
           {site && <SiteBanner site={site} isOutdated={!!siteError} />}
           {!isSigningIn && features().managementPortOpen && <OpenPortNotice />}
+          <IncompleteBanner />
           {leaderless.length > 0 && (
             <p class="notice" role="alert">
               No leader for {leaderless.length > 1 ? "partitions" : "partition"}{" "}

@@ -21,6 +21,9 @@ export class Problem extends Error {
 export const isUnavailable = (error: unknown) =>
   error instanceof Problem && [403, 404, 503].includes(error.status);
 
+/** Dispatches `incomplete` for each response that lacks history after a restore. */
+export const responses = new EventTarget();
+
 /** A page of a search. */
 export interface Page<T> {
   items: T[];
@@ -127,6 +130,9 @@ async function send(method: string, path: string, options: Options): Promise<Res
     if (error instanceof DOMException) throw error;
     throw new Problem(0, "Not reachable", "The broker does not answer. Is it running?");
   });
+  if (response.headers.has("Skep-History-Incomplete")) {
+    responses.dispatchEvent(new Event("incomplete"));
+  }
   if (response.ok) {
     if (!options.isOneOfMany && !isQuestion(method, path)) noteChange();
     return response;

@@ -465,3 +465,16 @@ test("an open management port is shown until it is closed", () =>
     json.managementPortOpen = false;
     await notice.waitFor({ state: "detached" });
   }));
+
+test("a page with incomplete history says so", () =>
+  as("root", "/instances", async (page) => {
+    const headers = { "Skep-History-Incomplete": "true" };
+    const json = { items: [], page: { totalItems: 0, hasMoreTotalItems: true } };
+    await page.route("**/process-instances/search", (route) => route.fulfill({ json, headers }));
+    await page.reload();
+    const notice = page.getByText("The history is not fully restored");
+    await notice.waitFor();
+    await page.unrouteAll({ behavior: "wait" });
+    await page.getByRole("link", { name: "Expressions" }).click();
+    await notice.waitFor({ state: "detached" });
+  }));
