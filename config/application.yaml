@@ -210,7 +210,7 @@ zeebe:
           cleanupSchedule: PT1H
         # Within which time all stored backups are read back and checked, part by part; none to leave that to skep backup verify.
         verifyWithin: P7D
-        # How long the upload of one partition may take before its backup fails.
+        # How long the upload of one partition may make no progress before its backup fails.
         uploadTimeout: 1h
         # Bandwidth of one partition's upload, such as 50MB; 0 for no limit.
         uploadBytesPerSecond: 0
@@ -273,6 +273,8 @@ zeebe:
       hiddenVariables:
       # Whether backups have the index. Without it, searches after a restore find nothing that had ended before.
       backup: true
+      # Gives up the history that HISTORY_MISSING reports as damaged or absent in the backup store. Remove it afterwards.
+      discardMissingHistory: false
     documents:
       # Document directory of an earlier release, which is imported once all brokers are upgraded. If not given, documents below the data directory of a single broker.
       directory:

@@ -280,7 +280,7 @@ async fn delete(asked: Asked, sent: Reference, entity: Entity) -> Result<(), Pro
         ),
     };
     // The engine does not know what has ended, so tenant and permission are checked here.
-    let indexes = asked.indexes().of_tenants();
+    let indexes = asked.indexes().of_tenants().with_all_history();
     let count = counted(
         entity,
         Condition::is(field, key),
@@ -334,7 +334,7 @@ async fn dependents_of(
     partition: PartitionId,
     key: i64,
 ) -> Result<Option<Dependents>, Problem> {
-    let indexes = &asked.indexes().of_tenants();
+    let indexes = &asked.indexes().of_tenants().with_all_history();
     match dependents(&[key], |question| async move {
         indexes.ask(partition, &question).await
     })

@@ -122,6 +122,7 @@ impl RestorationClient {
                 queries,
                 time_limit,
                 rights,
+                incomplete: None,
             },
             actor,
         }

@@ -54,6 +54,12 @@ pub enum BackupError {
         /// The time limit.
         limit: Duration,
     },
+    /// The upload has made no progress.
+    #[error("the upload made no progress for {}s; check the backup store, or raise zeebe.broker.data.backup.uploadTimeout", .limit.as_secs())]
+    Stalled {
+        /// The timeout.
+        limit: Duration,
+    },
     /// The operation was cancelled.
     #[error("the backup was cancelled")]
     Cancelled,
@@ -130,7 +136,7 @@ impl BackupError {
     pub fn is_transient(&self) -> bool {
         match self {
             Self::Store(e) => e.is_transient(),
-            Self::Deadline { .. } | Self::CollectorBusy { .. } => true,
+            Self::Deadline { .. } | Self::Stalled { .. } | Self::CollectorBusy { .. } => true,
             _ => false,
         }
     }

@@ -25,7 +25,7 @@
 //!   crash leaves behind.
 //! - A chunk that a manifest refers to is never deleted (see [`collect`] for the argument).
 //! - Bytes reach a [`RestoreSink`] only after their hash was checked.
-//! - Every wait has a limit: uploads have a deadline, retries and listings a maximum.
+//! - Every wait has a limit: uploads have a timeout, retries and listings a maximum.
 //!
 //! # Deliberately absent
 //! When backups are taken and deleted (the caller does it, by the rules of [`RetentionRules`]), and
@@ -70,6 +70,7 @@ pub use format::verification::{Verification, record_verification};
 pub use ids::{BackupId, PartitionId};
 pub use inventory::complete::complete_backup;
 pub use inventory::fetch::DamageKind;
+pub use inventory::segments::find_segments;
 pub use inventory::status::{
     BackupState, BackupStatus, PartitionStatus, list_as_failed, list_backups, read_backup,
     read_status,
@@ -98,7 +99,7 @@ pub use restore_error::RestoreError;
 pub use retry::RetryPolicy;
 pub use upload::agreement::{Agreement, Replicas};
 pub use upload::base::{Base, BaseBackup, newest_base};
-pub use upload::compare::{Mismatch, compare_content, hash_content};
+pub use upload::compare::{Mismatch, compare_content, hash_content, hash_unless_stalled};
 pub use upload::dirty::DirtyChunks;
 pub use upload::index::ChunkIndex;
 pub use upload::index_files::{IndexFile, IndexFiles};

@@ -129,8 +129,8 @@ pub(crate) const LOOK_BYTES_MAX: usize = 128 * 1024 * 1024;
 /// answer than to send one.
 pub(crate) const LOOK_AHEAD: usize = 4;
 
-/// Maximum duration of a partition's upload. It is part of the protocol with the collector and
-/// therefore not configurable: see [`crate::maintenance::collect`].
+/// Maximum time from an upload's final check to its manifest. It is part of the protocol with the
+/// collector and therefore not configurable: see [`crate::maintenance::collect`].
 pub(crate) const UPLOAD_DEADLINE_MAX: Duration = Duration::from_secs(6 * 60 * 60);
 
 /// How long retention leaves a failed backup in the list: somebody who comes back on Monday, or

@@ -172,6 +172,15 @@ impl Places {
         Ok(all.collect())
     }
 
+    /// The directories with the indexes from before in-place restores, as far as they can be read.
+    pub fn kept_indexes(&self) -> Vec<PathBuf> {
+        let kept = self
+            .index
+            .iter()
+            .flat_map(|root| std::fs::read_dir(root.join(KEPT)));
+        kept.flatten().flatten().map(|it| it.path()).collect()
+    }
+
     /// Whether the data from before an in-place restore is kept.
     pub fn keeps(&self, id: &str) -> bool {
         names(&self.data.join(KEPT)).is_ok_and(|ids| ids.iter().any(|it| it == id))

@@ -54,6 +54,8 @@ pub struct RestoreRequest {
     pub dry_run: bool,
     /// Where the layout comes from.
     pub layout: LayoutSource,
+    /// Leaves ended history in the store, from where the running broker gets it.
+    pub defers_history: bool,
 }
 
 /// The result of a successful restore.
@@ -144,8 +146,29 @@ struct Found {
 }
 
 impl Found {
+    fn layout(&self, config: &BrokerConfig) -> Layout {
+        let chosen = self.chosen.layout.clone();
+        chosen.unwrap_or_else(|| (*config.cluster.layout()).clone())
+    }
+
     fn added(&self) -> u32 {
         self.partition_count - self.counted
+    }
+
+    /// The note that history is lost, unless the operator has chosen backups without it.
+    fn without_index(&self, config: &BrokerConfig) -> Option<String> {
+        let is_expected = config.index.as_ref()?.backup || self.moment.is_some();
+        let lacking = self
+            .backup
+            .cluster
+            .partitions
+            .iter()
+            .filter(|it| it.index_bytes.is_none());
+        let lacking = Vec::from_iter(lacking.map(|it| it.identity.partition.to_string()));
+        let (backup, lacking) = (self.point.backup, lacking.join(", "));
+        (is_expected && !lacking.is_empty()).then(|| format!(
+            "backup {backup} has no index of partition {lacking}. The state is complete, but searches will not find what had ended before the restore point"
+        ))
     }
 
     /// Number of partitions that messages are spread over, if the cluster has more.
@@ -183,7 +206,8 @@ pub async fn restore(
             layout_difference: None,
         });
     }
-    let found = find(config, store, request).await?;
+    let mut found = find(config, store, request).await?;
+    found.notes.extend(found.without_index(config));
     let restored = |outcome| Restored {
         outcome,
         point: found.point,
@@ -191,11 +215,7 @@ pub async fn restore(
         added: found.added(),
         timeline: found.number,
         notes: found.notes.clone(),
-        layout: found
-            .chosen
-            .layout
-            .clone()
-            .unwrap_or_else(|| (*config.cluster.layout()).clone()),
+        layout: found.layout(config),
         layout_difference: found.chosen.difference.clone(),
         predates_documents: (found.backup.cluster.partitions.iter())
             .all(|one| one.identity.state_version < Feature::ReplicatedDocuments.level().0),
@@ -223,7 +243,7 @@ pub async fn restore(
         progress,
         options,
     };
-    match filling.fill(config).await {
+    match filling.fill(config, request.defers_history).await {
         Ok(missing) => {
             if let Some(log) = &found.timeline {
                 // An added partition has no past, even if the timeline later had one with its id.
@@ -443,7 +463,11 @@ pub(crate) struct Filling<'a> {
 
 impl Filling<'_> {
     /// Returns what the search index lacks.
-    async fn fill(&self, config: &BrokerConfig) -> Result<Vec<String>, RestoreError> {
+    async fn fill(
+        &self,
+        config: &BrokerConfig,
+        defers_history: bool,
+    ) -> Result<Vec<String>, RestoreError> {
         let journals = &Semaphore::new(PARTITIONS_AT_ONCE);
         let partitions = self.partitions;
         for manifest in partitions {
@@ -478,12 +502,9 @@ impl Filling<'_> {
         // When all states are there, so that they have the disk's space for themselves.
         let restored = join_all(partitions.iter().map(|manifest| async move {
             let stored = manifest.index.as_ref();
-            let (partition, backup) = (manifest.identity.partition, manifest.identity.backup_id);
+            let partition = manifest.identity.partition;
             if stored.is_none() && !self.is_all_archived(partition) {
-                let has_archive = self.moment.as_ref().is_some_and(|it| it.journal_bytes(partition) > 0);
-                return Ok((has_archive && partition.0 <= self.counted).then(|| format!(
-                    "partition {partition}: backup {backup} has no index. The state is complete, but searches will not find what had ended before the restore point"
-                )));
+                return Ok(None);
             }
             let _permit = journals.acquire().await;
             let given = GivenIndex {
@@ -491,6 +512,7 @@ impl Filling<'_> {
                 stored,
                 hidden_variables: &index.hidden_variables,
                 journal: self.journal(manifest.identity.partition),
+                defers_history,
             };
             let mut options = self.options.clone();
             options.local.index = Some(index.directory.join(format!("partition-{partition}")));

@@ -111,6 +111,12 @@ pub struct BackupPart {
     /// The uploading broker.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub broker_id: Option<u32>,
+    /// The uncompressed bytes that a running upload has stored or found in the store.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub processed_bytes: Option<u64>,
+    /// Whether it is complete without the search index.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub index_omitted: bool,
 }
 
 /// The latest checkpoints of the partitions.

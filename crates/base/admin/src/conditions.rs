@@ -103,7 +103,11 @@ kinds! {
     HistoryTruncated, "HISTORY_TRUNCATED", Notice,
         "Check that instance for a loop. Its execution and its current variables are not affected.";
     HistoryNotBackedUp, "HISTORY_NOT_BACKED_UP", Notice,
-        "Take another backup. The log of the partition's leader has the reason; a large index may need a higher zeebe.broker.data.backup.uploadTimeout.";
+        "Take another backup. The log of the partition's leader has the reason.";
+    HistoryRestoring, "HISTORY_RESTORING", Notice,
+        "Wait. Meanwhile, searches say that they are incomplete; deletions and the PostgreSQL exporter wait.";
+    HistoryMissing, "HISTORY_MISSING", Warning,
+        "Remove that cause, or repair the backup; deletions and the PostgreSQL exporter wait. To give up what the store has lost, restart with zeebe.broker.index.discardMissingHistory=true.";
     ArchiveBehind, "ARCHIVE_BEHIND", Warning,
         "Check the backup store's latency and bandwidth, or offer less new work.";
     ChannelBehind, "CHANNEL_BEHIND", Warning,

@@ -21,6 +21,8 @@ pub struct IndexConfig {
     pub hidden_variables: Vec<String>,
     /// Whether backups have the index.
     pub backup: bool,
+    /// Whether history that cannot be restored is given up.
+    pub discards_missing: bool,
 }
 
 /// When some ended process instances are removed.
@@ -58,6 +60,7 @@ impl IndexConfig {
             rules: rules(source, &key("retention.rules"))?,
             hidden_variables: elements(source, &key("hiddenVariables"))?,
             backup: source.boolean(&key("backup"))?,
+            discards_missing: source.boolean(&key("discardMissingHistory"))?,
         }))
     }
 }

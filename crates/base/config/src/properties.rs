@@ -390,6 +390,11 @@ const AFTER_BACKUPS: &[Property] = &[
         "Whether backups have the index. Without it, searches after a restore find nothing that had ended before.",
     ),
     key(
+        "zeebe.broker.index.discardMissingHistory",
+        "false",
+        "Gives up the history that HISTORY_MISSING reports as damaged or absent in the backup store. Remove it afterwards.",
+    ),
+    key(
         "zeebe.broker.documents.directory",
         "",
         "Document directory of an earlier release, which is imported once all brokers are upgraded. If not given, documents below the data directory of a single broker.",

@@ -409,7 +409,7 @@ fn read(index: &Index, instances: i64, named: &str) {
                 Answer::Counted(groups) => groups.len(),
                 Answer::Summarized(summaries) => summaries.len(),
                 Answer::Histograms(groups) => groups.len(),
-                Answer::Reached(_) => 0,
+                Answer::Reached(_) | Answer::Incomplete(_) => 0,
             };
         }
         let used = thread_time() - before;

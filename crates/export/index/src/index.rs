@@ -1,5 +1,6 @@
 //! Answers questions about a partition.
 
+use std::path::Path;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -9,6 +10,7 @@ use skep_query::{Answer, Entity, Question, TombstoneColumn};
 
 use crate::export::{Changes, Epochs};
 use crate::limits::SEARCHES;
+use crate::pending::{attach, depends_on_segments, discard};
 use crate::storage::Shared;
 use crate::{IndexError, Usage, search};
 
@@ -55,12 +57,39 @@ impl Index {
             return Err(IndexError::Upgrading);
         }
         let _turn = self.turns.wait(until)?;
+        // Before the snapshot, which may lack a segment that arrives in between.
+        let is_restoring = self.is_restoring();
         let snapshot = self.shared.snapshot();
         let answer = snapshot.and_then(|rows| search::answer(&rows, question, until));
         if let Err(IndexError::Damaged { .. }) = &answer {
             self.shared.progress.set_damaged();
         }
-        answer
+        answer.map(
+            |answer| match is_restoring && depends_on_segments(question, &answer) {
+                true => Answer::Incomplete(Box::new(answer)),
+                false => answer,
+            },
+        )
+    }
+
+    /// The names of the segments that it has yet to get, newest first.
+    pub fn pending(&self) -> Vec<String> {
+        self.shared.lock().rows.pending.names()
+    }
+
+    /// Whether there are any. Expiry, sealing and row exporters wait for them.
+    pub fn is_restoring(&self) -> bool {
+        self.shared.lock().is_restoring()
+    }
+
+    /// Gives them up for good.
+    pub fn discard_pending(&self) {
+        discard(&self.shared);
+    }
+
+    /// Moves the verified file of one of them into the index.
+    pub fn attach(&self, file: &Path) -> Result<(), IndexError> {
+        attach(&self.shared, file)
     }
 
     /// All rows at the end of a batch, for an exporter; `None` if no batch ends in time.

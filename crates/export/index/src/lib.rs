@@ -15,6 +15,7 @@ mod manifest;
 mod memory;
 mod merge;
 mod part;
+mod pending;
 mod pinned;
 mod progress;
 mod retention;
@@ -30,8 +31,10 @@ mod writer;
 pub use error::IndexError;
 pub use fold::Folder;
 pub use index::{Index, Statistics};
+pub use pending::defer_segments;
 pub use pinned::{
-    PinnedFile, link_segment, pin, pinned_files, pinned_mark, seal_pinned, segment_files,
+    PinnedFile, link_segment, pin, pinned_files, pinned_mark, pinned_pending, seal_pinned,
+    segment_files,
 };
 pub use retention::{Needs, Shortfall, Usage};
 pub use rows::{Row, Rows};

@@ -1,6 +1,7 @@
 //! The manifest of a generation: which parts the index consists of, and which of their rows are
 //! dead. Format: `docs/internals/formats/index.md`.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use skep_query::Entity;
@@ -11,6 +12,7 @@ use crate::dead::{Dead, Mask};
 use crate::export::{Coverage, Epochs};
 use crate::memory::NULL;
 use crate::part::BLOCK_ROWS;
+use crate::pending::Pending;
 use crate::segments::{Segment, Span};
 
 const MAGIC: &[u8; 8] = b"SKEPIDM\n";
@@ -26,6 +28,10 @@ const ESTIMATE: &str = "#estimate";
 const EPOCHS: &str = "#epochs";
 const WAITS: &str = "#waits";
 const DELETIONS: &str = "#deletions";
+const PENDING: &str = "#pending";
+const PENDING_UNTIL: &str = "#pending-until";
+/// The name of an entity follows.
+const ERASED: &str = "#erased-";
 
 /// A part in a manifest.
 #[derive(Debug, Clone, Default)]
@@ -57,6 +63,8 @@ pub struct Manifest {
     pub coverage: Coverage,
     /// The parts.
     pub parts: Vec<ListedPart>,
+    /// Further parts, whose files may be absent.
+    pub pending: Pending,
 }
 
 /// Where the manifest of a generation is.
@@ -74,11 +82,17 @@ impl Default for Manifest {
             highest: vec![NULL; Entity::ALL.len()],
             coverage: Coverage::default(),
             parts: Vec::new(),
+            pending: Pending::default(),
         }
     }
 }
 
 impl Manifest {
+    /// All parts, pending or not.
+    pub fn listed(&self) -> impl Iterator<Item = &ListedPart> {
+        self.pending.segments.iter().chain(&self.parts)
+    }
+
     fn encode(&self) -> Vec<u8> {
         let mut body = Vec::new();
         for number in [self.generation, self.index, self.next_part] {
@@ -92,9 +106,26 @@ impl Manifest {
         coverage.extend((!self.coverage.lacks_waits).then_some((WAITS, None)));
         let epochs = self.coverage.epochs.to_numbers();
         coverage.extend(epochs.into_iter().map(|number| (EPOCHS, Some(number))));
-        let with_deletions = self.parts.iter().filter(|part| part.has_deletions);
+        let with_deletions = self.listed().filter(|part| part.has_deletions);
         coverage.extend(with_deletions.map(|part| (DELETIONS, Some(part.number as i64))));
-        let has_segments = self.parts.iter().any(|part| part.segment.is_some());
+        let pending = &self.pending;
+        coverage.extend(
+            pending
+                .segments
+                .iter()
+                .map(|part| (PENDING, Some(part.number as i64))),
+        );
+        coverage.extend(pending.position.map(|it| (PENDING_UNTIL, Some(it))));
+        let names = Vec::from_iter(
+            pending
+                .erased
+                .keys()
+                .map(|it| format!("{ERASED}{}", it.schema().name)),
+        );
+        for (name, keys) in names.iter().zip(pending.erased.values()) {
+            coverage.extend(keys.iter().map(|key| (name.as_str(), Some(*key))));
+        }
+        let has_segments = self.listed().any(|part| part.segment.is_some());
         put_length(&mut body, coverage.len() + Entity::ALL.len());
         for (name, value) in coverage {
             put_text(&mut body, name);
@@ -104,8 +135,8 @@ impl Manifest {
             put_text(&mut body, entity.schema().name);
             body.extend_from_slice(&self.highest[*entity as usize].to_le_bytes());
         }
-        put_length(&mut body, self.parts.len());
-        for part in &self.parts {
+        put_length(&mut body, self.listed().count());
+        for part in self.listed() {
             body.extend_from_slice(&part.number.to_le_bytes());
             if has_segments {
                 put_segment(&mut body, part.segment);
@@ -155,17 +186,20 @@ impl Manifest {
         let length = usize::try_from(content.u64()?).map_err(|_| "it is too long")?;
         let body = unpack(content.0, length)?;
         let mut body = Bytes(&body);
-        let (mut coverage, mut with_deletions) = (Coverage::default(), Vec::new());
+        let mut notes = Notes::default();
         let mut manifest = Manifest {
             generation: body.u64()?,
             index: body.u64()?,
             next_part: body.u64()?,
             position: body.i64()?,
-            highest: highest(&mut body, &mut coverage, &mut with_deletions)?,
-            coverage,
-            parts: body.list(12, |body| part(body, version, &with_deletions))?,
+            highest: highest(&mut body, &mut notes)?,
+            coverage: notes.coverage,
+            pending: notes.pending,
+            parts: body.list(12, |body| part(body, version, &notes.with_deletions))?,
         };
         body.end()?;
+        let is_pending = |part: &mut ListedPart| notes.absent.contains(&part.number);
+        manifest.pending.segments = manifest.parts.extract_if(.., is_pending).collect();
         manifest
             .coverage
             .complete_after
@@ -188,11 +222,17 @@ impl Manifest {
     }
 }
 
-fn highest(
-    body: &mut Bytes<'_>,
-    coverage: &mut Coverage,
-    with_deletions: &mut Vec<u64>,
-) -> Result<Vec<i64>, Broken> {
+/// What stands among the greatest keys.
+#[derive(Default)]
+struct Notes {
+    coverage: Coverage,
+    with_deletions: Vec<u64>,
+    pending: Pending,
+    absent: BTreeSet<u64>,
+}
+
+fn highest(body: &mut Bytes<'_>, notes: &mut Notes) -> Result<Vec<i64>, Broken> {
+    let coverage = &mut notes.coverage;
     let mut highest = vec![NULL; Entity::ALL.len()];
     let in_file = body.list(12, |body| Ok((body.text()?, body.i64()?)))?;
     coverage.lacks_waits = in_file.iter().all(|(name, _)| *name != WAITS);
@@ -206,7 +246,13 @@ fn highest(
         } else if name == ESTIMATE && key != NULL {
             coverage.estimate = Some(key);
         } else if name == DELETIONS {
-            with_deletions.push(key as u64);
+            notes.with_deletions.push(key as u64);
+        } else if name == PENDING {
+            notes.absent.insert(key as u64);
+        } else if name == PENDING_UNTIL {
+            notes.pending.position = Some(key);
+        } else if let Some(entity) = name.strip_prefix(ERASED).and_then(Entity::of_name) {
+            notes.pending.erased.entry(entity).or_default().push(key);
         }
     }
     Ok(highest)

@@ -141,8 +141,7 @@ pub fn execute(
     let place = parts.iter().position(is_replaced).unwrap_or(0);
     parts.retain(|live| !is_replaced(live));
     parts.splice(place..place, merged);
-    // The writer looks for a row from the end.
-    parts.sort_by_key(|live| live.segment.map_or(i64::MAX, |it| it.span.first));
+    parts.sort_by_key(LivePart::order);
     state
         .rows
         .mark_dead(merge.moved.into_iter().flat_map(|(_, rows)| rows).collect());

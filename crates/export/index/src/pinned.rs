@@ -15,7 +15,7 @@ use skep_exporter::Mark;
 
 use crate::bytes::Bytes;
 use crate::limits::UNSEALED_SHARE;
-use crate::manifest::{self, Manifest};
+use crate::manifest::{self, ListedPart, Manifest};
 use crate::part::Part;
 use crate::segments::{Extent, Segment, plan, seal};
 use crate::{IndexError, Settings, Storage};
@@ -44,8 +44,7 @@ pub fn pin(index: &Path, mark: Mark, directory: &Path) -> Result<(), IndexError>
         return Err(IndexError::damaged(&path, "it belongs to another index"));
     }
     std::fs::create_dir_all(directory).map_err(IndexError::file("create", directory))?;
-    let parts = manifest.parts.iter();
-    let parts = parts.map(|part| index.join(part_name(part.number, part.segment)));
+    let parts = present(&manifest, index).map(|part| index.join(part.name()));
     for file in parts.chain([path]) {
         let link = directory.join(file.file_name().unwrap_or_default());
         std::fs::hard_link(&file, &link).map_err(IndexError::file("link", &file))?;
@@ -53,16 +52,26 @@ pub fn pin(index: &Path, mark: Mark, directory: &Path) -> Result<(), IndexError>
     Ok(())
 }
 
+/// The parts, without the pending ones that have not arrived.
+fn present<'a>(manifest: &'a Manifest, directory: &Path) -> impl Iterator<Item = &'a ListedPart> {
+    let pending = manifest.pending.segments.iter();
+    pending
+        .filter(|it| directory.join(it.name()).exists())
+        .chain(&manifest.parts)
+}
+
+/// The names of the segments that a pinned index lists, but does not have.
+pub fn pinned_pending(directory: &Path) -> Result<Vec<String>, IndexError> {
+    let mut names = newest(directory)?.1.pending.names();
+    names.retain(|name| !directory.join(name).exists());
+    Ok(names)
+}
+
 /// The files of a pinned index.
 pub fn pinned_files(directory: &Path) -> Result<Vec<PinnedFile>, IndexError> {
     let (_, manifest) = newest(directory)?;
-    let parts = manifest.parts.iter();
-    let parts = parts.map(|part| {
-        part_file(
-            &directory.join(part_name(part.number, part.segment)),
-            part.segment,
-        )
-    });
+    let parts = present(&manifest, directory)
+        .map(|part| part_file(&directory.join(part.name()), part.segment));
     let mut files = parts.collect::<Result<Vec<_>, _>>()?;
     let path = manifest::path(directory, manifest.generation);
     let summary = std::fs::read(&path).map_err(IndexError::file("read", &path))?;
@@ -101,7 +110,7 @@ pub fn seal_pinned(
         all += bytes;
         unsealed += if part.segment.is_none() { bytes } else { 0 };
     }
-    if unsealed <= all / UNSEALED_SHARE {
+    if unsealed <= all / UNSEALED_SHARE || !manifest.pending.segments.is_empty() {
         return Ok(());
     }
     let mut storage = Storage::new(directory, settings)?;
@@ -161,7 +170,8 @@ pub fn link_segment(segments: &BTreeMap<u128, PathBuf>, to: &Path) -> bool {
     Part::verify(from) == digest && skep_system::durable::link_or_copy(from, to).is_ok()
 }
 
-fn newest(directory: &Path) -> Result<(Mark, Manifest), IndexError> {
+/// The last manifest in a directory.
+pub fn newest(directory: &Path) -> Result<(Mark, Manifest), IndexError> {
     let failed = || IndexError::file("read", directory);
     let mut generations = Vec::new();
     for file in std::fs::read_dir(directory).map_err(failed())? {

@@ -79,7 +79,10 @@ pub fn belonging_to(owner: Entity) -> Vec<(Entity, Column)> {
 pub fn expire(shared: &Shared, now: i64) -> Result<(), IndexError> {
     let retention = &shared.settings.retention;
     let (old, end) = (ended_instances(retention, now), since(now, retention.age));
-    while expire_some(shared, &old, end, shared.settings.hold.get().0)? {}
+    // An instance in a pending segment may keep its caller, or those that it has called.
+    if !shared.lock().is_restoring() {
+        while expire_some(shared, &old, end, shared.settings.hold.get().0)? {}
+    }
     fit(shared, &Capacity::measure(shared)?, now)?;
     let oldest_end = oldest_end(&view(shared).0)?;
     let ages = retention

@@ -7,6 +7,7 @@ use skep_query::{Column, Entity};
 use crate::IndexError;
 use crate::memory::{NULL, Table, TextWriter};
 use crate::part::Part;
+use crate::pending::Pending;
 use crate::retention::{Dying, belonging_to, dying_with};
 use crate::search::Source;
 use crate::snapshot::{LivePart, Snapshot};
@@ -29,6 +30,8 @@ pub struct Rows {
     position: Option<i64>,
     /// By entity, whether its rows have a position.
     is_stamped: Vec<bool>,
+    /// Segments that are not among the parts yet.
+    pub(crate) pending: Pending,
 }
 
 /// A row that can be changed.
@@ -60,6 +63,7 @@ impl Rows {
             is_changed: false,
             forgotten: Vec::new(),
             position: None,
+            pending: Pending::default(),
             is_stamped: Entity::ALL
                 .iter()
                 .map(|one| one.stamp().is_some())
@@ -123,7 +127,24 @@ impl Rows {
         }
         let mut parts = std::mem::take(&mut self.parts);
         parts.extend(part);
-        *self = Rows::new(parts, std::mem::take(&mut self.highest));
+        *self = Rows {
+            pending: std::mem::take(&mut self.pending),
+            ..Rows::new(parts, std::mem::take(&mut self.highest))
+        };
+    }
+
+    /// Adds a pending segment, without the rows that were erased meanwhile.
+    pub(crate) fn attach(&mut self, live: LivePart) -> Result<(), IndexError> {
+        let number = live.part.number;
+        let mut alone = Rows::new(vec![live], self.highest.clone());
+        for (owner, keys) in &mut self.pending.erased {
+            keys.sort_unstable();
+            alone.forget_all(*owner, keys)?;
+        }
+        self.pending.remove(number);
+        self.parts_mut().append(&mut alone.parts);
+        self.parts.sort_by_key(LivePart::order);
+        Ok(())
     }
 
     /// Sets the position of the following changes. It never decreases.
@@ -290,6 +311,9 @@ impl Rows {
             );
             keys.sort_unstable();
             self.forget_all(owner, &keys)?;
+            if !self.pending.segments.is_empty() {
+                self.pending.erased.entry(owner).or_default().extend(keys);
+            }
             self.forgotten.retain(|it| it.0 != owner);
         }
         Ok(())

@@ -24,6 +24,11 @@ pub struct LivePart {
 }
 
 impl LivePart {
+    /// Its place among the parts. The writer looks for a row from the end.
+    pub fn order(&self) -> i64 {
+        self.segment.map_or(i64::MAX, |it| it.span.first)
+    }
+
     /// The dead rows of an entity.
     pub fn dead(&self, entity: Entity) -> &Dead {
         &self.dead[entity as usize]

@@ -22,6 +22,7 @@ use crate::limits::FLUSH_PATIENCE;
 use crate::manifest::{self, ListedPart, Manifest};
 use crate::merge::merge;
 use crate::part::{Cache, Part};
+use crate::pending::attach_present;
 use crate::pinned::part_name;
 use crate::progress::Progress;
 use crate::retention::Usage;
@@ -72,6 +73,7 @@ pub struct State {
     pub usage: Usage,
     /// For each retention period, the time up to which history has expired.
     pub cutoffs: Vec<i64>,
+
     /// The end of the last batch, unless the rows have a part of the next one.
     boundary: Option<Position>,
     /// Number of exporters that wait for the end of a batch.
@@ -81,9 +83,16 @@ pub struct State {
 }
 
 impl State {
+    /// Whether segments are pending.
+    pub const fn is_restoring(&self) -> bool {
+        !self.rows.pending.segments.is_empty()
+    }
+
     fn changes(&mut self) -> Result<Option<Changes>, IndexError> {
         self.rows.forget()?;
-        Ok(self.boundary.map(|position| Changes {
+        // A sink would take the absent rows for undone work.
+        let boundary = self.boundary.filter(|_| !self.is_restoring());
+        Ok(boundary.map(|position| Changes {
             snapshot: self.rows.snapshot(),
             position,
             coverage: self.coverage.clone(),
@@ -131,6 +140,15 @@ impl Shared {
             true => Err(IndexError::Closed),
             false => Ok(()),
         }
+    }
+
+    /// Opens a part of a manifest.
+    pub fn open_listed(&self, listed: &ListedPart) -> Result<LivePart, IndexError> {
+        Ok(LivePart {
+            dead: Arc::new(listed.dead.clone()),
+            deletions: u64::from(listed.has_deletions),
+            ..self.open_part(listed.number, listed.segment)?
+        })
     }
 
     /// Opens a part.
@@ -247,15 +265,11 @@ impl Storage {
             let path = manifest::path(directory, generation);
             return Err(IndexError::damaged(&path, "it belongs to another index"));
         }
-        let parts = manifest.parts.iter().map(|listed| {
-            Ok(LivePart {
-                dead: Arc::new(listed.dead.clone()),
-                deletions: u64::from(listed.has_deletions),
-                ..self.shared.open_part(listed.number, listed.segment)?
-            })
-        });
+        let parts = manifest.parts.iter().map(|it| self.shared.open_listed(it));
         let parts = parts.collect::<Result<_, IndexError>>()?;
-        let rows = Rows::new(parts, manifest.highest.clone());
+        let mut rows = Rows::new(parts, manifest.highest.clone());
+        rows.pending = manifest.pending.clone();
+        attach_present(&self.shared, &mut rows)?;
         Ok((manifest, rows))
     }
 
@@ -384,6 +398,7 @@ impl Storage {
             highest: state.rows.highest().to_vec(),
             coverage: state.coverage.clone(),
             parts: parts.collect(),
+            pending: state.rows.pending.clone(),
         }
     }
 
@@ -410,6 +425,7 @@ impl Storage {
             let parts = state.rows.parts().iter().map(|live| live.part.number);
             parts
                 .chain(state.unfinished.iter().copied())
+                .chain(state.rows.pending.segments.iter().map(|it| it.number))
                 .collect::<Vec<_>>()
         };
         for file in files.map_err(failed())? {
@@ -435,7 +451,7 @@ impl Storage {
 }
 
 fn numbers(manifest: &Manifest) -> Vec<u64> {
-    manifest.parts.iter().map(|part| part.number).collect()
+    manifest.listed().map(|part| part.number).collect()
 }
 
 /// Nanoseconds since 1970: no two indexes of a directory begin at the same.

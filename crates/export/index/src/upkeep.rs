@@ -112,7 +112,9 @@ pub struct Agenda {
 impl Agenda {
     /// Begins a round.
     pub fn round(&mut self, shared: &Shared, now: i64) {
-        self.plan_at = shared.settings.seals.load(Ordering::Relaxed).then_some(now);
+        // The layout depends on all segments.
+        let seals = shared.settings.seals.load(Ordering::Relaxed) && !shared.lock().is_restoring();
+        self.plan_at = seals.then_some(now);
         self.planned = SEGMENT_WEIGHT;
         self.rounds_until_erasure = self.rounds_until_erasure.saturating_sub(1);
         let state = shared.lock();

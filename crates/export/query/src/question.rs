@@ -120,6 +120,8 @@ pub enum Answer {
     Summarized(Vec<Summary>),
     /// The histogram of each group, in any order.
     Histograms(Histograms),
+    /// One of the above, from an index that is still restoring its history. Needs feature level 5.
+    Incomplete(Box<Answer>),
 }
 
 /// Rows that were found, in the order of the search.

@@ -192,8 +192,21 @@ impl ManagedNode {
         self.with_leader(partition, ask, is_leader_away).await
     }
 
+    /// Whether a broker may still need any backup for its history.
+    fn restores_history(&self) -> bool {
+        let codes = [Kind::HistoryRestoring.code(), Kind::HistoryMissing.code()];
+        self.router
+            .conditions()
+            .iter()
+            .any(|(_, it)| codes.contains(&&*it.code))
+    }
+
     /// Deletes a backup, and frees its space if that is possible at once.
     async fn delete_backup(&self, id: BackupId) -> Result<(), RequestError> {
+        if self.restores_history() {
+            let text = "no backup is deleted while history is being restored from the store. 'skep status' shows how far that is, and what to do if it fails";
+            return Err(RequestError::Conflict(text.to_owned()));
+        }
         let store = &self.store_of_broker()?.blobs;
         delete_backup(&**store, id, &RetryPolicy::default())
             .await

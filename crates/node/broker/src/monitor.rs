@@ -161,6 +161,10 @@ fn without_details(mut conditions: Vec<Condition>) -> Vec<Condition> {
             Kind::HistoryTruncated,
             "An instance has lost its earlier steps; /actuator/health names it",
         ),
+        (
+            Kind::HistoryMissing,
+            "Some history cannot be restored; /actuator/health says why",
+        ),
         (Kind::ExporterFailing, "An exporter fails"),
         (
             Kind::JobsWaiting,

@@ -158,6 +158,7 @@ pub async fn rehearse(
 
     let begun = Instant::now();
     let request = RestoreRequest {
+        defers_history: false,
         layout: LayoutSource::InEffect,
         timeline: continued.map(|plan| plan.timeline),
         point: until_ms.map_or(WantedPoint::Backup(backup), |ms| {

@@ -155,25 +155,18 @@ impl Upload {
     async fn run(self: Arc<Self>) -> Result<(), String> {
         let partition = self.backup.partition.0;
         let running = self.settings.metrics.begin(partition, TAKE);
-        let deadline = self.settings.limits.timeout + NOTE_TIMEOUT;
         let agreement = Agreement::new(
             Arc::clone(&self) as Arc<dyn Replicas>,
             self.router.own,
             self.replicas.clone(),
             self.storers(),
+            self.settings.limits.timeout + NOTE_TIMEOUT,
         );
-        let work = async {
-            tokio::select! {
-                biased;
-                () = self.cancel.cancelled() => Err("its content was given up".to_owned()),
-                result = agreement.reach() => result,
-            }
+        let result = tokio::select! {
+            biased;
+            () = self.cancel.cancelled() => Err("its content was given up".to_owned()),
+            result = agreement.reach() => result,
         };
-        let result = timeout(deadline, work).await.unwrap_or_else(|_| {
-            Err(format!(
-                "The backup store did not answer within {deadline:?}"
-            ))
-        });
         running.end(result.is_ok());
         if let Err(failure) = &result {
             warn!(
@@ -216,8 +209,8 @@ impl Upload {
         let own = self.router.own;
         let followers = self.replicas.iter().filter(|node| **node != own);
         match self.settings.upload_from {
-            UploadFrom::Leader => vec![own],
-            UploadFrom::Follower => followers.chain([&own]).copied().collect(),
+            UploadFrom::Leader if !self.parts.awaits_index() => vec![own],
+            UploadFrom::Leader | UploadFrom::Follower => followers.chain([&own]).copied().collect(),
         }
     }
 

@@ -49,6 +49,8 @@ trait Collecting {
     async fn uncollected(&self) -> Vec<Uncollected>;
     /// Whether its feature level lets a deletion include dependents.
     async fn cascades(&self) -> bool;
+    /// Whether its history is still being restored.
+    fn is_restoring(&self) -> bool;
     /// Asks the partition's index.
     async fn search(&self, question: Question) -> Result<Answer, QueryError>;
     /// Gives the partition a command.
@@ -108,7 +110,9 @@ async fn collect(partition: &impl Collecting, operation: &Uncollected) -> Over {
     let mut attempts = 0;
     loop {
         let (found, items) = match page(partition, operation, &search).await {
-            Ok(page) => page,
+            Ok(Some(page)) => page,
+            // It comes up again, after the other operations.
+            Ok(None) => return Over,
             Err(Unknown::TooMany) if search.limit > 1 => {
                 search.limit = search.limit.div_ceil(8);
                 continue;
@@ -133,14 +137,30 @@ async fn collect(partition: &impl Collecting, operation: &Uncollected) -> Over {
     }
 }
 
-/// The next rows, and their items.
+/// The next rows, and their items; `None` for a deletion while history is being restored.
 async fn page(
     partition: &impl Collecting,
     operation: &Uncollected,
     search: &Search,
-) -> Result<(Found, Vec<BatchOperationItem>), Unknown<QueryError>> {
-    let Answer::Found(found) = partition
-        .search(Question::Search(search.clone()))
+) -> Result<Option<(Found, Vec<BatchOperationItem>)>, Unknown<QueryError>> {
+    let is_deletion = matches!(
+        operation.creation.batch_operation_type(),
+        BatchOperationType::DeleteProcessInstance | BatchOperationType::DeleteDecisionInstance
+    );
+    if is_deletion && partition.is_restoring() {
+        return Ok(None);
+    }
+    let ask = |question| async move {
+        match partition.search(question).await? {
+            // The index has opened since.
+            Answer::Incomplete(_) if is_deletion => Err(QueryError::Unavailable(
+                "the history is being restored".to_owned(),
+            )),
+            Answer::Incomplete(answer) => Ok(*answer),
+            answer => Ok(answer),
+        }
+    };
+    let Answer::Found(found) = ask(Question::Search(search.clone()))
         .await
         .map_err(Unknown::Query)?
     else {
@@ -156,12 +176,12 @@ async fn page(
         && partition.cascades().await
     {
         let keys = Vec::from_iter(items.iter().map(|it| it.item_key));
-        let mut all = dependents(&keys, |question| partition.search(question)).await?;
+        let mut all = dependents(&keys, ask).await?;
         for item in &mut items {
             item.dependents = all.remove(&item.item_key).map(Box::new);
         }
     }
-    Ok((found, items))
+    Ok(Some((found, items)))
 }
 
 async fn give(
@@ -224,6 +244,16 @@ struct OfPartition<'a> {
 }
 
 impl Collecting for OfPartition<'_> {
+    fn is_restoring(&self) -> bool {
+        let pins = self
+            .local
+            .indexes
+            .get()
+            .and_then(|it| it.pins(self.partition));
+        pins.and_then(|it| it.shown().index())
+            .is_some_and(|it| it.is_restoring())
+    }
+
     async fn uncollected(&self) -> Vec<Uncollected> {
         let replica = self.local.partitions.get(self.partition);
         let Some(replica) = replica.filter(|replica| replica.leads()) else {

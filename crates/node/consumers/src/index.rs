@@ -12,6 +12,7 @@
 pub mod backlog;
 mod feeding;
 pub mod pins;
+mod restoring;
 mod searchers;
 mod shown;
 
@@ -21,7 +22,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use skep_config::{BrokerConfig, ExporterKind, IndexConfig, WhenBehind};
-use skep_data_dir::{DataDir, given_index};
+use skep_data_dir::{DataDir, Places, given_index};
 use skep_dispatch::QueryError;
 use skep_exporter::Feed;
 use skep_index::export::Hold;
@@ -37,6 +38,7 @@ use tracing::warn;
 use crate::index::backlog::Backlog;
 use crate::index::feeding::{Feeding, Thread};
 use crate::index::pins::Pins;
+use crate::index::restoring::{RESTORING, Restoring};
 use crate::index::searchers::Searchers;
 use crate::log_share::{disk_bytes, held_bytes_max};
 
@@ -240,6 +242,17 @@ impl Indexes {
                 .is_some_and(|spread| partition.0 > spread),
             others,
             is_of_others: AtomicBool::new(false),
+            restoring: Restoring {
+                partition: skep_backup::PartitionId(partition.0),
+                directory: self.of_partition(partition),
+                places: Places {
+                    data: data.path().to_owned(),
+                    index: Some(self.config.directory.clone()),
+                },
+                store: self.broker.backup.store.clone(),
+                reserved_bytes: self.broker.data.free_space_bytes,
+                discards_missing: self.config.discards_missing,
+            },
             settings: Settings {
                 hold: Arc::clone(&one.hold),
                 seals: Arc::clone(&one.seals),
@@ -283,6 +296,7 @@ impl Indexes {
         let directory = self.of_partition(partition);
         remove(&directory.with_extension(pins::PINNED))?;
         remove(&directory.with_extension(pins::OFFERED))?;
+        remove(&directory.with_extension(RESTORING))?;
         remove(&directory)?;
         self.divide();
         Ok(())
@@ -331,6 +345,10 @@ impl Indexes {
             return reached.map(Answer::Reached).ok_or_else(unavailable);
         }
         let (shown, backlog) = self.of(id).ok_or_else(unavailable)?;
+        if shown.is_receiving() {
+            // The replica that sends it answers instead.
+            return Err(unavailable());
+        }
         let told = Position(partition.position.load(Ordering::Acquire));
         // If the index is further behind, clients find what there is.
         let found = match caught_up(&shown, &backlog.feed, told, CATCH_UP_TIMEOUT).await {

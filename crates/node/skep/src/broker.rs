@@ -84,6 +84,7 @@ pub async fn run(BrokerArguments { drill, config }: BrokerArguments) -> Result<(
             dry_run: false,
             drill,
             configured_layout: false,
+            defer_history: false,
             config,
         };
         return restore::offline(arguments).await;
@@ -231,6 +232,7 @@ async fn restore_first(
         "",
         false,
         restore::layout_source(LayoutSource::SingleBroker)?,
+        false,
     )
     .await
 }

@@ -86,6 +86,14 @@ pub struct Caller {
     client: Client,
 }
 
+/// The warning about it is printed once.
+static INCOMPLETE: std::sync::Once = std::sync::Once::new();
+
+/// Whether a response to this command has lacked history.
+pub fn has_lacked_history() -> bool {
+    INCOMPLETE.is_completed()
+}
+
 impl Caller {
     /// A client for the server at `address`.
     pub fn new(address: &str, server: Server, tls: &TlsArguments) -> Result<Caller, Failure> {
@@ -150,7 +158,16 @@ impl Caller {
             .body(Bytes::from(body))
             .map_err(|error| self.unreachable(&error.to_string()))?;
         match self.client.fetch(request, ANSWER_BYTES_MAX).await {
-            Ok(response) => Ok((response.status(), response.into_body())),
+            Ok(response) => {
+                if response.headers().contains_key("skep-history-incomplete") {
+                    INCOMPLETE.call_once(|| {
+                        eprintln!(
+                            "warning: the history is incomplete after a restore; see 'skep status'"
+                        )
+                    });
+                }
+                Ok((response.status(), response.into_body()))
+            }
             Err(error) => Err(self.unreachable(&dialler::explain(&error))),
         }
     }

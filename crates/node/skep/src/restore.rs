@@ -111,19 +111,37 @@ async fn restore_directory(
             true => LayoutSource::Configuration,
             false => LayoutSource::Automatic,
         })?,
+        arguments.defer_history,
     )
     .await
 }
 
 /// The given source, unless the variable of `--configured-layout` is set.
 pub fn layout_source(given: LayoutSource) -> Result<LayoutSource, Failure> {
-    let value = std::env::var("ZEEBE_RESTORE_CONFIGURED_LAYOUT").unwrap_or_default();
+    Ok(match is_set("ZEEBE_RESTORE_CONFIGURED_LAYOUT")? {
+        true => LayoutSource::Configuration,
+        false => given,
+    })
+}
+
+/// Whether `--defer-history` or its variable is set.
+fn deferral(is_given: bool, config: &BrokerConfig) -> Result<bool, Failure> {
+    let defers = is_given || is_set("ZEEBE_RESTORE_DEFER_HISTORY")?;
+    if defers && config.index.as_ref().is_some_and(|it| !it.backup) {
+        let text = "--defer-history needs zeebe.broker.index.backup, or retention could delete the history before it is restored. Enable that, or restore without the option";
+        return Err(Failure::new(Code::Usage, text));
+    }
+    Ok(defers)
+}
+
+fn is_set(variable: &str) -> Result<bool, Failure> {
+    let value = std::env::var(variable).unwrap_or_default();
     match &*value.trim().to_ascii_lowercase() {
-        "" | "false" => Ok(given),
-        "true" => Ok(LayoutSource::Configuration),
+        "" | "false" => Ok(false),
+        "true" => Ok(true),
         _ => Err(Failure::new(
             Code::Usage,
-            format!("ZEEBE_RESTORE_CONFIGURED_LAYOUT is '{value}'; expected true or false"),
+            format!("{variable} is '{value}'; expected true or false"),
         )),
     }
 }
@@ -136,6 +154,7 @@ pub async fn restore_configured(
     nonce: &str,
     dry_run: bool,
     layout: LayoutSource,
+    defers_history: bool,
 ) -> Result<(), Failure> {
     let Some(store) = &config.backup.store else {
         return Err(Failure::new(
@@ -149,6 +168,7 @@ pub async fn restore_configured(
     let store = open_blob_store(store)?;
     let request = RestoreRequest {
         layout,
+        defers_history: deferral(defers_history, config)?,
         timeline,
         point: choice.wanted(),
         nonce: nonce.to_owned(),
@@ -190,6 +210,11 @@ pub async fn restore_configured(
     } else if config.is_drill && !is_new && !is_drill_data(&config.data.directory)? {
         warn!(
             "the directory was restored earlier, and not for a drill, so a normal broker can start on it. Restore into an empty one"
+        );
+    }
+    if request.defers_history && is_new {
+        info!(
+            "The broker will restore any deferred history while it runs. Keep this backup store configured until HISTORY_RESTORING has left its health"
         );
     }
     report::say(&restored, config, &request);

@@ -15,6 +15,7 @@ use skep_protocol::{Actor, OperationReference, Tenant};
 use skep_system::memory::Reservation;
 use tokio::time::{Instant, timeout_at};
 
+use super::incomplete::Incomplete;
 use super::live::Live;
 use super::multipart::percent_decoded;
 use super::older::Older;
@@ -49,6 +50,8 @@ pub struct Asked {
     /// What stands behind the question mark.
     pub query: String,
     pub headers: HeaderMap,
+    /// Whether its searches lacked history.
+    pub incomplete: Arc<Incomplete>,
 }
 
 impl Asked {
@@ -136,6 +139,7 @@ impl Asked {
             brokers: Arc::clone(&self.gateway.brokers),
             queries: Arc::clone(&self.queries),
             rights: self.caller.rights(),
+            incomplete: Some(Arc::clone(&self.incomplete)),
             time_limit: self.gateway.config.request_timeout,
         }
     }

@@ -10,6 +10,7 @@ pub mod decisions;
 pub mod documents;
 pub mod dry_runs;
 pub mod elements;
+pub mod incomplete;
 pub mod instances;
 pub mod jobs;
 pub mod live;
@@ -235,12 +236,11 @@ async fn serve(
     let route = place.and_then(|place| served.routes.get(place));
     let config = &served.gateway.config;
     let answered = async {
-        let is_operator = head.extensions.get::<Operator>().is_some();
         let rule = route.map_or(Rule::Diagnostic, |route| route.rule);
         if let Some(gate) = config.gate(|| rule) {
             gate.await?;
         }
-        let caller = if is_operator || rule == Rule::Open {
+        let caller = if head.extensions.get::<Operator>().is_some() || rule == Rule::Open {
             Caller::UNCHECKED
         } else {
             if let Some(console) = &console {
@@ -279,8 +279,11 @@ async fn serve(
             parameters: Vec::new(),
             query: uri.query().unwrap_or_default().to_owned(),
             headers: head.headers,
+            incomplete: Arc::default(),
         };
-        standard_fields::limit(fields, handler(asked, body, stream).await?).await
+        let incomplete = Arc::clone(&asked.incomplete);
+        let marked = incomplete.mark(handler(asked, body, stream).await);
+        standard_fields::limit(fields, marked.await?).await
     };
     let mut response = answered
         .await

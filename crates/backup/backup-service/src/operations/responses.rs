@@ -73,6 +73,7 @@ pub fn backup(status: BackupStatus) -> Backup {
 fn part(status: PartitionStatus) -> BackupPart {
     BackupPart {
         partition_id: status.partition.0,
+        index_omitted: status.omits_index(),
         state: state(status.state),
         failure_reason: status.failure_reason,
         created_at: timestamp(status.created_at_ms),
@@ -81,6 +82,7 @@ fn part(status: PartitionStatus) -> BackupPart {
         snapshot_id: status.snapshot_id,
         checkpoint_position: status.checkpoint_position,
         broker_id: status.broker_id,
+        processed_bytes: status.processed_bytes,
     }
 }
 

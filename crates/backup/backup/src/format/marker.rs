@@ -1,7 +1,7 @@
 //! Small documents about the progress of a backup, so that its status can be read without a leader.
 //!
-//! They only inform people: a backup exists by its manifests alone, and no decision about chunks
-//! depends on these documents.
+//! They only inform people: a backup exists by its manifests alone, and the safety of chunks
+//! does not depend on their content.
 
 use serde::{Deserialize, Serialize};
 use skep_blob::{BlobError, BlobStore};
@@ -34,6 +34,12 @@ pub(crate) struct Started {
     pub(crate) started_at_ms: u64,
     /// After this time the uploader has given up, even if it could not record that.
     pub(crate) deadline_ms: u64,
+    /// When the upload last reported progress.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) updated_at_ms: Option<u64>,
+    /// The uncompressed bytes that it had stored or found by then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) processed_bytes: Option<u64>,
 }
 
 /// The upload has failed.
@@ -51,18 +57,24 @@ pub(crate) struct Deleted {
     pub(crate) backup_id: BackupId,
 }
 
+pub(crate) async fn write_started(
+    store: &dyn BlobStore,
+    started: &Started,
+    retry: &RetryPolicy,
+) -> Result<(), BlobError> {
+    let path = BackupObject::Started(started.identity.partition).path(started.identity.backup_id);
+    let bytes = document::encode(STARTED_FORMAT, started);
+    retry.run(|| store.put(&path, bytes.clone())).await
+}
+
 pub(crate) async fn mark_started(
     store: &dyn BlobStore,
     started: &Started,
     retry: &RetryPolicy,
 ) -> Result<(), BlobError> {
     let (backup, partition) = (started.identity.backup_id, started.identity.partition);
-    let (path, failed) = (
-        BackupObject::Started(partition).path(backup),
-        BackupObject::Failed(partition).path(backup),
-    );
-    let bytes = document::encode(STARTED_FORMAT, started);
-    retry.run(|| store.put(&path, bytes.clone())).await?;
+    let failed = BackupObject::Failed(partition).path(backup);
+    write_started(store, started, retry).await?;
     // After a new attempt, perhaps on another node, an earlier failure is no longer relevant.
     // The marker rarely exists. Deleting it regardless would make every backup depend on deletions,
     // and leave a delete marker in a versioned bucket.

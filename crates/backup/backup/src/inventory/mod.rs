@@ -4,4 +4,5 @@ pub mod complete;
 pub mod fetch;
 pub mod lease;
 pub mod listing;
+pub mod segments;
 pub mod status;

@@ -14,6 +14,9 @@
 //! its name.
 //!
 //! # Why no manifest ever refers to a deleted chunk
+//! An upload may take any time, but checks all its names at the end. For this argument, it begins
+//! with that check.
+//!
 //! Let D be the longest upload (`UPLOAD_DEADLINE_MAX`, enforced by [`crate::upload_chunks`] and
 //! [`crate::publish`]), R the longest time that a request may linger in the network, and G ≥ D + R
 //! the grace period.
@@ -65,6 +68,7 @@ use crate::chunk::StoredChunk;
 use crate::error::BackupError;
 use crate::format::layout::{BackupObject, CHUNKS, ChunkName, MARKS};
 use crate::format::manifest::PartitionManifest;
+use crate::format::marker::read_started;
 use crate::ids::{BackupId, PartitionId};
 use crate::inventory::lease::Lease;
 use crate::inventory::listing::{Listed, Names, list_names};
@@ -178,10 +182,9 @@ impl Run<'_> {
             .delete_marks(&sweep.forget, &mut report.interrupted)
             .await?;
         let left = MARKS_MAX.saturating_sub(marks.len());
+        let spared = UPLOAD_DEADLINE_MAX.saturating_add(self.longest_upload(&backups).await);
         let unreferenced = chunks.iter().filter(|(name, chunk)| {
-            !referenced.contains(name)
-                && !marks.contains_key(name)
-                && self.age(chunk) > UPLOAD_DEADLINE_MAX
+            !referenced.contains(name) && !marks.contains_key(name) && self.age(chunk) > spared
         });
         let condemned: Vec<ChunkName> = unreferenced.take(left).map(|(name, _)| *name).collect();
         for batch in condemned.chunks(DELETE_BATCH) {
@@ -193,6 +196,34 @@ impl Run<'_> {
             report.condemned += batch.len() as u64;
         }
         Ok(report)
+    }
+
+    /// How long the oldest running upload has taken. If this errs, it only stores chunks twice.
+    async fn longest_upload(&self, backups: &BTreeMap<BackupId, Vec<BackupObject>>) -> Duration {
+        let now = self
+            .lease
+            .now
+            .duration_since(SystemTime::UNIX_EPOCH)
+            .unwrap_or_default();
+        let mut longest_ms = 0;
+        for (backup, objects) in backups {
+            for object in objects {
+                if let BackupObject::Started(partition) = *object
+                    && !objects.contains(&BackupObject::Manifest(partition))
+                    && !objects.contains(&BackupObject::Failed(partition))
+                    && let Ok(Some(it)) =
+                        read_started(self.store, *backup, partition, &self.options.retry).await
+                    && Duration::from_millis(it.deadline_ms) > now
+                {
+                    longest_ms = longest_ms.max(
+                        it.updated_at_ms
+                            .unwrap_or(0)
+                            .saturating_sub(it.started_at_ms),
+                    );
+                }
+            }
+        }
+        Duration::from_millis(longest_ms)
     }
 
     /// Called before each step of a long run, so that the lease is renewed in time.

@@ -377,6 +377,8 @@ impl Copy<'_> {
             identity: manifest.identity.clone(),
             started_at_ms: self.options.now_ms,
             deadline_ms: self.options.now_ms.saturating_add(limit),
+            updated_at_ms: None,
+            processed_bytes: None,
         };
         // The order matters: first the start, then the marks, then the chunks.
         let marked = mark_started(self.to.as_ref(), &started, retry).await;

@@ -18,6 +18,7 @@ use crate::chunk::{ChunkBuilder, EncodedChunk, PairRun, StoredChunk, decode_pair
 use crate::content::{Content, Visit};
 use crate::format::manifest::StoredIndex;
 use crate::inventory::fetch::{FetchError, fetch_chunk, fetch_patch};
+use crate::inventory::segments::identity;
 use crate::limits::{INDEX_PIECE_BYTES, PAIR_BYTES_MAX};
 use crate::retry::RetryPolicy;
 
@@ -72,42 +73,25 @@ impl LocalChunks {
             Some((identity(file.file_name().to_str()?).to_owned(), file.path()))
         });
         let local: BTreeMap<String, PathBuf> = local.collect();
-        let (mut missing, mut chunks) = (
-            StoredIndex {
-                files: Vec::new(),
-                chunks: Vec::new(),
-            },
-            index.chunks.iter(),
-        );
-        for file in &index.files {
+        index.select(|file, pieces| {
             let count = file.bytes.div_ceil(INDEX_PIECE_BYTES) as usize;
-            let pieces = Vec::from_iter(chunks.by_ref().take(count));
             let is_equal = |path: &&PathBuf| {
-                let has = |(number, piece): (u64, &&StoredChunk)| {
+                let has = |(number, piece): (u64, &StoredChunk)| {
                     !cancel.is_cancelled()
                         && read_piece(path, number * INDEX_PIECE_BYTES, &piece.info.first_key)
                             .is_some_and(|it| it.info == piece.info)
                 };
                 pieces.len() == count
                     && path.metadata().is_ok_and(|it| it.len() == file.bytes)
-                    && (0..).zip(&pieces).all(has)
+                    && (0..).zip(pieces).all(has)
             };
             let paths = local
                 .get(identity(&file.name))
                 .filter(is_equal)
                 .zip(file.path_in(directory).ok());
-            if paths.is_none_or(|(from, to)| link_or_copy(from, &to).is_err()) {
-                missing.files.push(file.clone());
-                missing.chunks.extend(pieces.into_iter().cloned());
-            }
-        }
-        missing
+            paths.is_none_or(|(from, to)| link_or_copy(from, &to).is_err())
+        })
     }
-}
-
-/// A segment has another number on each replica, but its name ends with the same digest.
-fn identity(name: &str) -> &str {
-    name.split('-').nth(2).unwrap_or(name)
 }
 
 async fn read_or_fetch(

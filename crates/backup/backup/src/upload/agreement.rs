@@ -4,7 +4,7 @@
 //!
 //! A replica without the frozen state cannot vote, for example because it has restarted since.
 //! Neither can one with a different state; that is a fault, and is reported as such. An unreachable
-//! replica is waited for as long as its vote is needed, unless it has left the partition: then it
+//! replica is waited for while its vote is needed, up to a timeout. One that has left the partition
 //! no longer counts.
 
 use std::sync::Arc;
@@ -68,24 +68,28 @@ pub struct Agreement {
     own: NodeId,
     nodes: Vec<NodeId>,
     storers: Vec<NodeId>,
+    patience: Duration,
 }
 
 type Votes = FuturesUnordered<BoxFuture<'static, (NodeId, Vote)>>;
 
 impl Agreement {
     /// Prepares the agreement of the replicas on `nodes`; the one on `own` leads. Those that may
-    /// upload are asked in the order of `storers`.
+    /// upload are asked in the order of `storers`. A replica that only compares may be unreachable or
+    /// behind for `patience`.
     pub fn new(
         replicas: Arc<dyn Replicas>,
         own: NodeId,
         nodes: Vec<NodeId>,
         storers: Vec<NodeId>,
+        patience: Duration,
     ) -> Agreement {
         Agreement {
             replicas,
             own,
             nodes,
             storers,
+            patience,
         }
     }
 
@@ -185,20 +189,35 @@ impl Agreement {
     /// Asks a replica until its answer is final.
     fn vote(&self, node: NodeId, step: BackupStep) -> BoxFuture<'static, (NodeId, Vote)> {
         let replicas = Arc::clone(&self.replicas);
+        let patience = self.patience;
+        let limit = if step == BackupStep::Store {
+            STORER_TIMEOUT
+        } else {
+            patience
+        };
         Box::pin(async move {
             let mut reached = Instant::now();
             loop {
-                match replicas.ask(node, step, ANSWER_TIMEOUT).await {
+                // A call within this node has no timeout of its own.
+                let answer =
+                    tokio::time::timeout(patience, replicas.ask(node, step, ANSWER_TIMEOUT)).await;
+                match answer.unwrap_or_else(|late| Err(late.to_string())) {
                     Ok(NodeAnswer::RootHash(root)) => return (node, Vote::Root(root)),
                     _ if replicas.has_left(node) => return (node, Vote::Left),
                     Ok(NodeAnswer::Refusal(NodeRefusal::Failed, reason)) => {
                         return (node, Vote::None(reason));
                     }
                     Ok(NodeAnswer::Working) => reached = Instant::now(),
+                    // It has yet to apply the checkpoint.
+                    Ok(NodeAnswer::Refusal(NodeRefusal::Exhausted, _))
+                        if reached.elapsed() < patience =>
+                    {
+                        continue;
+                    }
                     Ok(_) | Err(_) => sleep(RETRY_PAUSE).await,
                 }
-                if step == BackupStep::Store && reached.elapsed() > STORER_TIMEOUT {
-                    return (node, Vote::None(out_of_reach()));
+                if reached.elapsed() > limit {
+                    return (node, Vote::None(out_of_reach(limit)));
                 }
             }
         })
@@ -214,14 +233,14 @@ impl Agreement {
                 Ok(NodeAnswer::Done) => return Ok(()),
                 Ok(NodeAnswer::Refusal(_, reason)) => return Err(reason),
                 Ok(_) | Err(_) if began.elapsed() < STORER_TIMEOUT => sleep(RETRY_PAUSE).await,
-                Ok(_) | Err(_) => return Err(out_of_reach()),
+                Ok(_) | Err(_) => return Err(out_of_reach(STORER_TIMEOUT)),
             }
         }
     }
 }
 
-fn out_of_reach() -> String {
-    format!("it could not be reached for {STORER_TIMEOUT:?}")
+fn out_of_reach(time: Duration) -> String {
+    format!("it could not be reached, or was behind, for {time:?}")
 }
 
 /// Collects the remaining votes after the backup is complete, since a replica with a different
@@ -337,9 +356,15 @@ mod tests {
         let nodes = vec![NodeId(0), NodeId(1), NodeId(2)];
         let storers = storers.iter().copied().map(NodeId).collect();
         let replicas = Arc::clone(&fake) as Arc<dyn Replicas>;
-        let result = Agreement::new(replicas, NodeId(0), nodes, storers)
-            .reach()
-            .await;
+        let result = Agreement::new(
+            replicas,
+            NodeId(0),
+            nodes,
+            storers,
+            Duration::from_secs(600),
+        )
+        .reach()
+        .await;
         // All remaining votes have been collected after this time.
         sleep(2 * PUBLISH_TIMEOUT).await;
         let asked = fake.asked.lock().unwrap().clone();
@@ -368,6 +393,12 @@ mod tests {
             assert_eq!((result, published), (Ok(()), vec![0]));
             assert!(differing.is_empty());
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn backup_fails_if_a_majority_stays_unreachable() {
+        let (result, published, _, _) = reach(LEADER, [right, silent, silent]).await;
+        assert!(result.unwrap_err().contains("for 600s") && published.is_empty());
     }
 
     #[tokio::test(start_paused = true)]

@@ -3,6 +3,7 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::ChunkIndex;
 use crate::background::Background;
@@ -11,6 +12,7 @@ use crate::chunk::{RootHash, root_hash};
 use crate::content::{Content, Visit};
 use crate::error::BackupError;
 use crate::format::manifest::PartitionManifest;
+use crate::upload::activity::Activity;
 use crate::upload::base::BaseBackup;
 use crate::upload::plan::plan_chunks;
 
@@ -21,11 +23,32 @@ pub async fn hash_content(
     base: Option<BaseBackup>,
     cancel: &Cancel,
 ) -> Result<(RootHash, ChunkIndex), BackupError> {
-    let cancel = cancel.clone();
+    hash(content, base, cancel.clone(), Activity::default()).await
+}
+
+/// The same, but it fails if no chunk is read within `timeout`.
+pub async fn hash_unless_stalled(
+    content: Arc<dyn Content>,
+    base: Option<BaseBackup>,
+    cancel: &Cancel,
+    timeout: Duration,
+) -> Result<(RootHash, ChunkIndex), BackupError> {
+    let activity = Activity::default();
+    let hashed = hash(content, base, cancel.clone(), activity.clone());
+    activity.unless_stalled(timeout, hashed).await
+}
+
+async fn hash(
+    content: Arc<dyn Content>,
+    base: Option<BaseBackup>,
+    cancel: Cancel,
+    activity: Activity,
+) -> Result<(RootHash, ChunkIndex), BackupError> {
     let reading = Background::begin(move || {
         let mut chunks = Vec::new();
         let dirty = base.map(|base| base.dirty);
         plan_chunks(content.as_ref(), dirty.as_deref(), &mut |planned| {
+            activity.advance(planned.info.raw_bytes);
             chunks.push(planned.info);
             match cancel.is_cancelled() {
                 true => Visit::Stop,

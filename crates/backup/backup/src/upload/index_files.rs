@@ -14,9 +14,9 @@ use std::path::PathBuf;
 use skep_governor::read_in_pieces;
 
 use crate::cancel::Cancel;
-use crate::chunk::{ChunkBuilder, ChunkInfo, EncodedChunk, StoredChunk};
+use crate::chunk::{ChunkBuilder, ChunkInfo, EncodedChunk};
 use crate::content::ContentError;
-use crate::format::manifest::{StoredFile, StoredIndex};
+use crate::format::manifest::StoredFile;
 use crate::limits::INDEX_PIECE_BYTES;
 
 /// Length of a file's id, with which the keys of its pieces begin.
@@ -65,6 +65,7 @@ impl IndexFile {
 #[derive(Clone, Debug, Default)]
 pub struct IndexFiles {
     files: Vec<IndexFile>,
+    pub(crate) pending: Vec<String>,
     pub(crate) hurry: Cancel,
 }
 
@@ -72,7 +73,18 @@ impl IndexFiles {
     /// These files. If the backup has to end soon, `hurry` lets it go without those that are not
     /// stored yet.
     pub const fn new(files: Vec<IndexFile>, hurry: Cancel) -> Self {
-        Self { files, hurry }
+        Self {
+            files,
+            pending: Vec::new(),
+            hurry,
+        }
+    }
+
+    /// Adds the names of segments that are still being restored. The backup refers to the chunks that
+    /// earlier ones have of them.
+    #[must_use]
+    pub fn with_pending(self, pending: Vec<String>) -> Self {
+        Self { pending, ..self }
     }
 
     /// Reads the piece with this key.
@@ -108,15 +120,12 @@ impl IndexFiles {
         self.files.iter().flat_map(IndexFile::keys).collect()
     }
 
-    /// What the manifest says about these files, whose pieces are stored like this.
-    pub(crate) fn stored(&self, chunks: Vec<StoredChunk>) -> StoredIndex {
+    /// What the manifest says about these files.
+    pub(crate) fn stored(&self) -> Vec<StoredFile> {
         let files = self.files.iter().map(|file| StoredFile {
             name: file.name.clone(),
             bytes: file.bytes,
         });
-        StoredIndex {
-            files: files.collect(),
-            chunks,
-        }
+        files.collect()
     }
 }

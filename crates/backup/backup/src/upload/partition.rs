@@ -4,9 +4,9 @@
 //! will refer to, including objects stored by earlier backups.
 //!
 //! There are two steps, so that the caller can compare root hashes with other replicas in between:
-//! [`upload_chunks`] returns a draft, [`publish`] writes the manifest. Both must finish within the
-//! upload's deadline: the collector relies on it, and a stuck backup must not hold the partition's
-//! frozen content forever (Zeebe issue 10547).
+//! [`upload_chunks`] returns a draft, [`publish`] writes the manifest. The collector relies on a
+//! deadline from the final check to the manifest. Before that, only a lack of progress ends an upload:
+//! a stuck backup must not hold the partition's frozen content forever (Zeebe issue 10547).
 //!
 //! Dropping one of these futures leaves chunks without a manifest, which the collector deletes, and
 //! a reader of the content, which stops at its next chunk.
@@ -32,8 +32,10 @@ use crate::format::marker::{Started, is_deleted, mark_started};
 use crate::inventory::status::backup_objects;
 use crate::limits::UPLOAD_DEADLINE_MAX;
 use crate::retry::RetryPolicy;
+use crate::upload::activity::Activity;
 use crate::upload::base::Base;
 use crate::upload::index_files::IndexFiles;
+use crate::upload::index_upload::IndexUpload;
 use crate::upload::pace::Pace;
 use crate::upload::plan::{PlanStats, PlannedChunk, plan_chunks};
 use crate::upload::presence::Listings;
@@ -50,8 +52,8 @@ pub struct UploadOptions {
     pub parallelism: usize,
     /// Limits the bandwidth.
     pub bytes_per_second: Option<NonZeroU64>,
-    /// Time limit from the start to the manifest; at most six hours.
-    pub deadline: Duration,
+    /// How long the upload may make no progress; at most six hours.
+    pub timeout: Duration,
     /// The listings of the store, shared by all uploads of a node.
     pub listings: Listings,
     /// The compression level of zstd.
@@ -65,7 +67,7 @@ impl Default for UploadOptions {
         Self {
             parallelism: 4,
             bytes_per_second: None,
-            deadline: Duration::from_secs(60 * 60),
+            timeout: Duration::from_secs(60 * 60),
             listings: Listings::default(),
             compression_level: COMPRESSION_LEVEL,
             retry: RetryPolicy::default(),
@@ -145,32 +147,30 @@ pub async fn upload_chunks(
         options.parallelism > 0,
         "uploads need at least one transfer at a time"
     );
-    let limit = options.deadline.min(UPLOAD_DEADLINE_MAX);
-    let expires = Instant::now() + limit;
-    let upload = upload_within(store, request, options, expires, limit);
-    within(upload, expires, limit, &request.cancel).await
+    let (limit, activity) = (
+        options.timeout.min(UPLOAD_DEADLINE_MAX),
+        Activity::default(),
+    );
+    let upload = Box::pin(upload(store, request, options, &activity, limit));
+    unless_cancelled(activity.unless_stalled(limit, upload), &request.cancel).await
 }
 
-async fn within<T>(
+async fn unless_cancelled<T>(
     work: impl Future<Output = Result<T, BackupError>>,
-    expires: Instant,
-    limit: Duration,
     cancel: &Cancel,
 ) -> Result<T, BackupError> {
     tokio::select! {
         biased;
         () = cancel.cancelled() => Err(BackupError::Cancelled),
-        result = tokio::time::timeout_at(expires, work) => {
-            result.unwrap_or(Err(BackupError::Deadline { limit }))
-        }
+        result = work => result,
     }
 }
 
-async fn upload_within(
+async fn upload(
     store: &BlobRef,
     request: &UploadRequest,
     options: &UploadOptions,
-    expires: Instant,
+    activity: &Activity,
     limit: Duration,
 ) -> Result<UploadDraft, BackupError> {
     let (identity, retry) = (&request.identity, &options.retry);
@@ -188,7 +188,7 @@ async fn upload_within(
             stats: UploadStats::default(),
             already_published: true,
             index_failure: None,
-            expires,
+            expires: Instant::now() + limit,
             limit,
         });
     }
@@ -196,21 +196,50 @@ async fn upload_within(
     mark_started(store.as_ref(), &started, retry).await?;
     // An earlier upload has begun: its stored chunks are worth looking up.
     let resumed = objects.contains(&BackupObject::Started(identity.partition));
-    let chunk_store = chunk_store(store, request, options, resumed).await?;
-    let (kept, plan) = store_all(chunk_store.clone(), request, options.parallelism).await?;
-    let (pieces, index_failure) = store_index(&chunk_store, request, options, expires).await;
-    let has_index = pieces.is_some();
-    let (pieces, pieces_lost) = pieces.unwrap_or_default();
-    // This comes last, so that a lack of the index never concerns the state.
-    let (kept, chunks_lost) = chunk_store
-        .make_sure(kept, &options.listings, options.parallelism)
-        .await?;
+    let chunk_store = chunk_store(store, request, options, activity, resumed).await?;
+    tokio::select! {
+        biased;
+        draft = draft(&chunk_store, request, options, created_at_ms, limit) => draft,
+        deleted = activity.report(store.as_ref(), &started, &*request.now_ms) => Err(deleted),
+    }
+}
+
+/// Stores the state and the index, and checks that the store has both.
+async fn draft(
+    chunk_store: &ChunkStore,
+    request: &UploadRequest,
+    options: &UploadOptions,
+    created_at_ms: u64,
+    limit: Duration,
+) -> Result<UploadDraft, BackupError> {
+    let identity = &request.identity;
+    let (mut kept, plan) = store_all(chunk_store.clone(), request, options.parallelism).await?;
+    let mut index = IndexUpload::new(chunk_store, limit);
+    if request.index.is_some() {
+        index.store(identity.partition, options.parallelism).await;
+    }
+    let mut chunks_lost = 0;
+    let expires = loop {
+        let begun = Instant::now();
+        chunks_lost += index
+            .make_sure(&options.listings, options.parallelism)
+            .await;
+        // This comes last, so that a lack of the index never concerns the state.
+        let (checked, lost) = chunk_store
+            .make_sure(kept, &options.listings, options.parallelism)
+            .await?;
+        (kept, chunks_lost) = (checked, chunks_lost + lost);
+        // A check that has stored much again is too old to rely on.
+        if begun.elapsed() < UPLOAD_DEADLINE_MAX / 2 {
+            break (begun + UPLOAD_DEADLINE_MAX).min(Instant::now() + limit);
+        }
+    };
     let stats = UploadStats {
-        chunks_lost: chunks_lost + pieces_lost,
-        index_bytes_uploaded: uploaded_bytes(&pieces),
+        chunks_lost,
+        index_bytes_uploaded: uploaded_bytes(&index.pieces),
         ..UploadStats::of(plan, &kept)
     };
-    let pieces = pieces.into_iter().map(|kept| kept.chunk).collect();
+    let (index, index_failure) = index.finish();
     let (chunks, entries): (Vec<_>, Vec<_>) = kept
         .into_iter()
         .map(|kept| (kept.chunk.clone(), (kept.chunk.info, kept.derived)))
@@ -223,7 +252,7 @@ async fn upload_within(
         root_hash: root_hash(chunks.iter().map(|chunk| &chunk.info)),
         chunks,
         new_bytes: Some(stats.bytes_uploaded + stats.index_bytes_uploaded),
-        index: has_index.then(|| chunk_store.index.stored(pieces)),
+        index,
         log: request.log.clone(),
         purged_at_ms: request.content.purged_at_ms()?,
     };
@@ -261,57 +290,14 @@ async fn published(
     Ok(Some(manifest))
 }
 
-/// Stores the index, if there is one: all its pieces, or why it is left out. It may take half of the
-/// time that is left, so that it never makes the backup fail.
-async fn store_index(
-    chunk_store: &ChunkStore,
-    request: &UploadRequest,
-    options: &UploadOptions,
-    expires: Instant,
-) -> (Option<(Vec<Kept>, u64)>, Option<String>) {
-    let Some(index) = &request.index else {
-        return (None, None);
-    };
-    let time_limit = expires.saturating_duration_since(Instant::now()) / 2;
-    let stored = store_pieces(index, chunk_store, options, time_limit);
-    match stored.await {
-        Ok(pieces) => (Some(pieces), None),
-        Err(failure) => (None, Some(failure)),
-    }
-}
-
-/// Stores all pieces that are not stored yet, and ensures that the store has them all. Also
-/// returns how many of them it had lost.
-async fn store_pieces(
-    index: &IndexFiles,
-    chunks: &ChunkStore,
-    options: &UploadOptions,
-    time_limit: Duration,
-) -> Result<(Vec<Kept>, u64), String> {
-    let keys = index.keys();
-    let parallelism = options.parallelism;
-    let stored = async {
-        let pieces = stream::iter(keys).map(|key| chunks.clone().store_piece(key));
-        let pieces = pieces.buffered(parallelism).try_collect().await?;
-        let made_sure = chunks.make_sure(pieces, &options.listings, parallelism);
-        made_sure.await
-    };
-    tokio::select! {
-        biased;
-        () = index.hurry.cancelled() => Err("a newer backup has begun".to_owned()),
-        stored = tokio::time::timeout(time_limit, stored) => match stored {
-            Ok(stored) => stored.map_err(|error: BackupError| error.to_string()),
-            Err(_) => Err(format!("it could not be stored within {time_limit:?}")),
-        },
-    }
-}
-
 fn started(identity: &PartitionIdentity, started_at_ms: u64, limit: Duration) -> Started {
     let limit_ms = u64::try_from(limit.as_millis()).unwrap_or(u64::MAX);
     Started {
         identity: identity.clone(),
         started_at_ms,
         deadline_ms: started_at_ms.saturating_add(limit_ms),
+        updated_at_ms: None,
+        processed_bytes: None,
     }
 }
 
@@ -320,6 +306,7 @@ async fn chunk_store(
     store: &BlobRef,
     request: &UploadRequest,
     options: &UploadOptions,
+    activity: &Activity,
     resumed: bool,
 ) -> Result<ChunkStore, BackupError> {
     let (identity, retry) = (&request.identity, &options.retry);
@@ -335,6 +322,7 @@ async fn chunk_store(
         known: Arc::new(known),
         pace: Arc::new(Pace::new(options.bytes_per_second)),
         retry: *retry,
+        activity: activity.clone(),
         level: options.compression_level,
     })
 }
@@ -411,13 +399,15 @@ pub async fn publish(
         return Ok(draft.manifest);
     }
     let (expires, limit) = (draft.expires, draft.limit);
-    within(
-        publish_within(store.as_ref(), draft.manifest, &options.retry),
-        expires,
-        limit,
-        cancel,
-    )
-    .await
+    let published = publish_within(store.as_ref(), draft.manifest, &options.retry);
+    let in_time = async {
+        tokio::select! {
+            biased;
+            () = tokio::time::sleep_until(expires) => Err(BackupError::Stalled { limit }),
+            result = published => result,
+        }
+    };
+    unless_cancelled(in_time, cancel).await
 }
 
 async fn publish_within(

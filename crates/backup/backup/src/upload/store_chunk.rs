@@ -4,10 +4,9 @@
 //! and only if all keys that may differ are known: either [`DirtyChunks`] has recorded them, or the
 //! two chunks are compared.
 //!
-//! [`Known`] is what an upload knows about the store. It is filled *after* the upload's time limit
-//! has started and after the condemned chunks were listed, in this order; the argument in
-//! [`crate::maintenance::collect`] depends on it. At the end of the upload, all chunks are checked at once
-//! ([`crate::upload::presence`]).
+//! [`Known`] is what an upload knows about the store. It may be outdated by the end, when all
+//! chunks are checked at once ([`crate::upload::presence`]); the argument in
+//! [`crate::maintenance::collect`] depends on that check.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -29,6 +28,7 @@ use crate::inventory::fetch::fetch_whole;
 use crate::inventory::listing::list_names;
 use crate::limits::{CHUNK_OBJECTS_MAX, MARKS_LISTED_MAX};
 use crate::retry::RetryPolicy;
+use crate::upload::activity::Activity;
 use crate::upload::base::differences;
 use crate::upload::dirty::DirtyChunks;
 use crate::upload::index::Derived;
@@ -224,6 +224,7 @@ pub(crate) struct ChunkStore {
     pub(crate) pace: Arc<Pace>,
     pub(crate) retry: RetryPolicy,
     pub(crate) level: i32,
+    pub(crate) activity: Activity,
 }
 
 /// Empty content, for callers that have the encodings of all chunks.
@@ -247,6 +248,7 @@ impl ChunkStore {
             pace: Arc::new(Pace::new(None)),
             retry,
             level: COMPRESSION_LEVEL,
+            activity: Activity::default(),
         }
     }
 
@@ -286,9 +288,14 @@ impl ChunkStore {
         self.store(planned).await
     }
 
-    /// Stores the chunk under names that will not be deleted before the upload's time limit is
-    /// over.
+    /// Stores the chunk under names that were not condemned.
     pub(crate) async fn store(self, planned: PlannedChunk) -> Result<Kept, BackupError> {
+        let kept = self.find_or_put(planned).await?;
+        self.activity.advance(kept.chunk.info.raw_bytes);
+        Ok(kept)
+    }
+
+    async fn find_or_put(&self, planned: PlannedChunk) -> Result<Kept, BackupError> {
         let PlannedChunk {
             info,
             content,

@@ -235,7 +235,7 @@ async fn a_store_that_hangs_ends_the_upload_at_its_deadline() {
     ));
     let result = upload_chunks(&store, &request(1, 1, &content(pairs(1, 60))), &options()).await;
     assert!(
-        matches!(result, Err(BackupError::Deadline { .. })),
+        matches!(result, Err(BackupError::Stalled { .. })),
         "{result:?}"
     );
     let status = status(&inner, 1, 10_000_000).await;

@@ -16,13 +16,13 @@ const HOUR: Duration = Duration::from_secs(3600);
 const LONG: usize = 5 << 20;
 
 /// Writes a file; its content is what distinguishes it.
-fn file(directory: &Path, name: &str, seed: u64, length: usize) -> IndexFile {
+pub fn file(directory: &Path, name: &str, seed: u64, length: usize) -> IndexFile {
     let (path, content) = (directory.join(name), noise(seed, length));
     std::fs::write(&path, &content).unwrap();
     IndexFile::new(path, length as u64, &content)
 }
 
-fn with_index(backup: u64, partition: u32, files: Vec<IndexFile>) -> UploadRequest {
+pub fn with_index(backup: u64, partition: u32, files: Vec<IndexFile>) -> UploadRequest {
     UploadRequest {
         index: Some(Arc::new(IndexFiles::new(files, Cancel::new()))),
         base: Base::Newest,
@@ -47,7 +47,7 @@ async fn back_up_index(store: &BlobRef, request: &UploadRequest) -> UploadDraft 
 }
 
 /// The names and contents of the restored files.
-async fn restored(
+pub async fn restored(
     store: &BlobRef,
     manifest: &PartitionManifest,
 ) -> Result<Vec<(String, Vec<u8>)>, RestoreError> {
@@ -373,4 +373,31 @@ async fn unreadable_index_is_damage_but_an_outage_is_not() {
         let found = matches!(error, RestoreError::ChunkDamaged { .. });
         assert_eq!(found, is_damage, "{error}");
     }
+}
+
+#[tokio::test]
+async fn pending_segment_is_taken_from_any_backup_or_reported() {
+    let store: BlobRef = Arc::new(MemoryBlobStore::new());
+    let directory = tempfile::tempdir().unwrap();
+    let files = vec![
+        file(directory.path(), "part-0", 2, 9),
+        file(directory.path(), "part-1-abc", 1, LONG),
+    ];
+    back_up_index(&store, &with_index(1, 1, files)).await;
+    back_up_index(&store, &with_index(2, 1, Vec::new())).await;
+    let lacking = |backup, name: &str| UploadRequest {
+        index: Some(Arc::new(
+            IndexFiles::default().with_pending(vec![name.to_owned()]),
+        )),
+        ..with_index(backup, 1, Vec::new())
+    };
+    let third = back_up_index(&store, &lacking(3, "part-7-abc")).await;
+    assert!(
+        restored(&store, &third.manifest).await.unwrap()
+            == [("part-7-abc".to_owned(), noise(1, LONG))]
+    );
+    let fourth = back_up_index(&store, &lacking(4, "part-1-def")).await;
+    assert!(
+        fourth.manifest.index.is_none() && fourth.index_failure.unwrap().contains("part-1-def")
+    );
 }

@@ -15,6 +15,7 @@ mod index;
 mod journal;
 mod journal_upkeep;
 mod local;
+mod long_uploads;
 mod look;
 mod lost_objects;
 mod patches;

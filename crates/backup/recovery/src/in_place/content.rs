@@ -40,6 +40,8 @@ pub async fn fill(
             let store = open_blob_store(&store).map_err(|error| error.to_string())?;
             let request = RestoreRequest {
                 layout: LayoutSource::InEffect,
+                // Only backups with an index keep its segments in the store.
+                defers_history: config.index.as_ref().is_some_and(|it| it.backup),
                 point: selection.point.into(),
                 timeline: selection.timeline,
                 nonce: id,

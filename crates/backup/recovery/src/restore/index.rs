@@ -13,7 +13,7 @@ use skep_blob::BlobRef;
 use skep_data_dir::given_index;
 use skep_exporter::{Exporter as _, Progress};
 use skep_governor::{Kind, give_way, work};
-use skep_index::{Retention, Settings, given, pinned_mark};
+use skep_index::{Retention, Settings, defer_segments, given, pinned_mark};
 use skep_partition::{LocalPosition, next_after};
 use skep_protocol::{Epoch, PartitionId, Position, Sequence};
 use tokio::runtime::Handle;
@@ -30,6 +30,8 @@ pub struct GivenIndex<'a> {
     pub hidden_variables: &'a [String],
     /// What follows the backup.
     pub journal: Option<Journal>,
+    /// Whether older segments are left to the running broker.
+    pub defers_history: bool,
 }
 
 impl GivenIndex<'_> {
@@ -45,6 +47,9 @@ impl GivenIndex<'_> {
         let backup = self.manifest.identity.backup_id;
         let directory = given_index(staging, partition.0);
         let restored = match self.stored {
+            Some(stored) if self.defers_history => {
+                self.fill_recent(stored, &directory, store, options).await
+            }
             Some(stored) => restore_index(store, partition, stored, &directory, options).await,
             None => std::fs::create_dir_all(&directory).map_err(|error| failed(partition, &error)),
         };
@@ -72,6 +77,23 @@ impl GivenIndex<'_> {
         Ok(Some(format!(
             "partition {partition}: the index in the backup cannot be restored ({reason}). The state is complete, but searches will not find this partition's instances, elements, jobs, user tasks, incidents and decisions that had ended before the restore point. To get this history back, run 'skep backup verify {backup} --repair' and restore again, or restore another backup"
         )))
+    }
+
+    async fn fill_recent(
+        &self,
+        stored: &StoredIndex,
+        directory: &Path,
+        store: &BlobRef,
+        options: &RestoreOptions,
+    ) -> Result<(), RestoreError> {
+        let partition = self.manifest.identity.partition;
+        let is_part = |name: &str| name.starts_with("part-");
+        let manifest = stored.select(|file, _| !is_part(&file.name));
+        restore_index(store, partition, &manifest, directory, options).await?;
+        let deferred = defer_segments(directory, self.manifest.restored_time_ms().cast_signed());
+        let deferred = deferred.map_err(|error| failed(partition, &error))?;
+        let recent = stored.select(|file, _| is_part(&file.name) && !deferred.contains(&file.name));
+        restore_index(store, partition, &recent, directory, options).await
     }
 
     async fn complete(self, directory: PathBuf) -> Result<(), RestoreError> {
@@ -190,6 +212,7 @@ mod tests {
                 stored: Some(&stored),
                 hidden_variables: &[],
                 journal: None,
+                defers_history: false,
             };
             given.fill(staging.path(), &store, &options).await
         };

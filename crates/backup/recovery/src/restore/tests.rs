@@ -249,6 +249,7 @@ impl Node {
         let source = Source::new("", "", variables).unwrap();
         let config = BrokerConfig::from_source(&source).unwrap();
         let request = RestoreRequest {
+            defers_history: false,
             layout: LayoutSource::InEffect,
             timeline: None,
             point,

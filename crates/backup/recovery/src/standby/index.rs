@@ -24,7 +24,7 @@ use skep_config::BrokerConfig;
 use skep_data_dir::partition_directory;
 use skep_engine::Inventory;
 use skep_exporter::{ExportError, Exported, Exporter as _, Mark, PositionFile, Progress};
-use skep_index::{Index, IndexError, IndexWriter, Settings, given, pinned_mark};
+use skep_index::{Index, IndexError, IndexWriter, Settings, given, pinned_mark, pinned_pending};
 use skep_partition::{Bookkeeping, LocalPosition, next_after};
 use skep_protocol::{Feature, FeatureLevel, LogEntry, PartitionId, Position};
 use skep_state::{Read, StateError};
@@ -295,7 +295,12 @@ impl IndexFolders {
     pub fn adopt(&self, partition: u32, data: &Path) -> Option<IndexMark> {
         let path = position_file(data, partition);
         let exists = path.exists() && self.path(partition, PRIMARY).exists();
-        let file = exists.then(|| PositionFile::open(&path))?.ok()?;
+        // A standby restores no pending segments, so it loads a backup instead.
+        let is_pending =
+            pinned_pending(&self.path(partition, PRIMARY)).is_ok_and(|it| !it.is_empty());
+        let file = (exists && !is_pending)
+            .then(|| PositionFile::open(&path))?
+            .ok()?;
         Some(IndexMark {
             partition,
             folder: PRIMARY,

@@ -109,6 +109,7 @@ impl Site {
             cut => at(cut),
         };
         let request = RestoreRequest {
+            defers_history: false,
             layout: LayoutSource::InEffect,
             point,
             timeline: None,

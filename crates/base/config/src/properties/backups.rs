@@ -56,7 +56,7 @@ pub(super) const PROPERTIES: &[Property] = &[
     key(
         "zeebe.broker.data.backup.uploadTimeout",
         "1h",
-        "How long the upload of one partition may take before its backup fails.",
+        "How long the upload of one partition may make no progress before its backup fails.",
     ),
     key(
         "zeebe.broker.data.backup.uploadBytesPerSecond",

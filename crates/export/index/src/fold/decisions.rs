@@ -134,9 +134,15 @@ fn add(
 
 /// Deletes the decisions of an evaluation.
 pub(super) fn deleted(fold: &mut Fold, evaluation: i64) -> Result<()> {
+    // A pending segment may have any number of them.
+    let is_pending = !fold.rows.pending.segments.is_empty()
+        && fold
+            .rows
+            .get(Entity::DecisionInstance, row_key(Key(evaluation), 0))?
+            .is_none();
     for place in 0..DECISIONS_MAX {
         let key = row_key(Key(evaluation), place);
-        if fold.rows.get(Entity::DecisionInstance, key)?.is_none() {
+        if !is_pending && fold.rows.get(Entity::DecisionInstance, key)?.is_none() {
             break;
         }
         fold.rows.delete(Entity::DecisionInstance, key)?;

@@ -15,6 +15,7 @@ pub(super) fn event(fold: &mut Fold, intent: PurgeIntent) -> Result<()> {
             fold.rows.delete(*entity, key)?;
         }
     }
+    fold.rows.pending = Default::default();
     fold.tombstone(None);
     fold.known.definitions = Definitions::default();
     fold.known.graphs.clear();

@@ -9,6 +9,7 @@ mod export;
 mod histogram;
 mod model;
 mod paced;
+mod pending;
 mod pinned;
 mod retention;
 mod segments;

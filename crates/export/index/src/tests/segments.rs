@@ -22,7 +22,7 @@ use crate::segments::{Extent, plan, seal};
 use crate::upkeep::Agenda;
 use crate::{Settings, Storage, link_segment, pin, pinned_mark, seal_pinned, segment_files};
 
-const NOW: i64 = 1 << 50;
+pub const NOW: i64 = 1 << 50;
 
 fn random(seed: impl Hash) -> u64 {
     BuildHasherDefault::<DefaultHasher>::default().hash_one(seed)
@@ -33,13 +33,13 @@ fn value(key: i64) -> String {
 }
 
 /// Bursts, with equal times and long pauses.
-fn time(step: i64) -> i64 {
+pub fn time(step: i64) -> i64 {
     1_000_000 + step / 2 * 37 + step / 300 * 500_000
 }
 
-struct Replica {
-    directory: tempfile::TempDir,
-    storage: Storage,
+pub struct Replica {
+    pub directory: tempfile::TempDir,
+    pub storage: Storage,
     agenda: Agenda,
 }
 
@@ -55,7 +55,7 @@ impl Replica {
     }
 
     /// Each step starts an instance. Most end soon, some late, and some never.
-    fn run(&mut self, steps: Range<i64>) {
+    pub fn run(&mut self, steps: Range<i64>) {
         self.storage.change(|rows| {
             for key in steps {
                 rows.insert(Entity::ProcessInstance, key)
@@ -75,7 +75,7 @@ impl Replica {
         });
     }
 
-    fn flush(&mut self) -> Mark {
+    pub fn flush(&mut self) -> Mark {
         let mark = self.storage.flush().unwrap();
         self.storage.acknowledged(mark).unwrap();
         mark
@@ -87,18 +87,18 @@ impl Replica {
         (0..steps).all(|_| self.agenda.step(shared).unwrap());
     }
 
-    fn settle(&mut self) {
+    pub fn settle(&mut self) {
         self.flush();
         (0..ERASURE_ROUNDS).for_each(|_| self.round(u64::MAX));
         self.flush();
     }
 
-    fn segments(&self) -> BTreeSet<Vec<u8>> {
+    pub fn segments(&self) -> BTreeSet<Vec<u8>> {
         segments(self.directory.path())
     }
 
     /// Whether a file has the variable of an instance, be it in a dead row.
-    fn has_bytes(&self, key: i64) -> bool {
+    pub fn has_bytes(&self, key: i64) -> bool {
         let parts = self.storage.shared.snapshot().unwrap().parts;
         assert_eq!(
             self.directory.path().read_dir().unwrap().count(),
@@ -120,7 +120,7 @@ fn segments(directory: &Path) -> BTreeSet<Vec<u8>> {
         .collect()
 }
 
-fn rows(storage: &Storage) -> Vec<String> {
+pub fn rows(storage: &Storage) -> Vec<String> {
     let all = |entity| {
         ask(
             storage,
@@ -139,7 +139,7 @@ fn rows(storage: &Storage) -> Vec<String> {
         .collect()
 }
 
-fn sealed(steps: i64) -> Replica {
+pub fn sealed(steps: i64) -> Replica {
     let mut replica = Replica::new();
     replica.run(0..steps);
     replica.settle();

@@ -10,6 +10,7 @@ use skep_query::{
     enums,
 };
 
+use super::segments::{NOW, sealed};
 use super::{ask, count, keys, search};
 use crate::export::{Cursor, Since};
 use crate::manifest::Manifest;
@@ -86,6 +87,32 @@ fn index_of_version_2_can_be_read() {
     let found = ask(&storage, search(Entity::Variable, like)).unwrap();
     let expected: Vec<i64> = (110..120).map(|key| 1_000 * key).collect();
     assert_eq!(keys(&found), expected);
+}
+
+#[test]
+fn pending_segments_of_version_3_can_be_read() {
+    if std::env::var_os("UPDATE_GOLDEN").is_some() {
+        let _ = std::fs::remove_dir_all(golden(3));
+        std::fs::create_dir(golden(3)).unwrap();
+        let mut replica = sealed(120);
+        let mark = replica.flush();
+        for file in crate::pinned_files(replica.directory.path()).unwrap() {
+            std::fs::copy(&file.path, golden(3).join(file.path.file_name().unwrap())).unwrap();
+        }
+        crate::defer_segments(&golden(3), NOW).unwrap();
+        let mut manifest = Manifest::read(&golden(3), mark.0[0]).unwrap();
+        manifest
+            .pending
+            .erased
+            .insert(Entity::ProcessInstance, vec![2]);
+        manifest.write(&golden(3)).unwrap();
+    }
+    let (_directory, storage) = open(3, crate::pinned_mark(&golden(3)).unwrap().0[0]);
+    let found = ask(&storage, search(Entity::Variable, Condition::everything())).unwrap();
+    assert_eq!(
+        keys(&found),
+        Vec::from_iter((0..120).filter(|key| *key != 2))
+    );
 }
 
 #[test]

@@ -27,7 +27,7 @@ impl Cluster for ManagedNode {
     }
 
     fn may_delete(&self) -> bool {
-        self.router.local.node.clock.allows_deletion()
+        self.router.local.node.clock.allows_deletion() && !self.restores_history()
     }
 
     fn latest(&self) -> BoxFuture<'_, Result<Latest, RequestError>> {

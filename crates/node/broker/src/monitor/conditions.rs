@@ -15,7 +15,7 @@ use skep_protocol::node_message::SiteRole;
 use skep_system::cluster_clock::TOLERANCE_MS;
 use tracing::{info, warn};
 
-use super::history::of_history;
+use super::history::{of_history, of_pending};
 
 /// How long a refusal is reported, so that a scrape sees it.
 const REFUSAL_REPORTED: Duration = Duration::from_secs(15);
@@ -162,6 +162,9 @@ impl Findings {
 
     fn check_indexes(&mut self, indexes: &Indexes) {
         for (id, index) in indexes.all() {
+            if let Some((kind, cause)) = of_pending(id, &index) {
+                self.add(kind, cause);
+            }
             if let Some(failure) = index.unresolved_failure() {
                 self.add(
                     Kind::IndexFailing,

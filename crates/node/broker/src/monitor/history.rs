@@ -1,9 +1,11 @@
-//! Reports history that does not stay for its retention period.
+//! Reports history that is not restored yet, or does not stay for its retention period.
 
 use std::time::Duration;
 
 use skep_admin::conditions::Kind;
+use skep_consumers::index::Shown;
 use skep_index::{Needs, Usage};
+use skep_protocol::PartitionId;
 
 /// The conditions of a broker's indexes, with their causes.
 pub fn of_history(indexes: &[Usage]) -> Vec<(Kind, String)> {
@@ -11,6 +13,23 @@ pub fn of_history(indexes: &[Usage]) -> Vec<(Kind, String)> {
     let truncated = indexes.iter().filter_map(Usage::truncated);
     let truncated = truncated.map(|key| (Kind::HistoryTruncated, truncation(key)));
     shortfall.into_iter().chain(truncated).collect()
+}
+
+/// The condition of an index that lacks segments after a restore.
+pub fn of_pending(id: PartitionId, shown: &Shown) -> Option<(Kind, String)> {
+    let count = shown.index()?.pending().len();
+    (count > 0).then(|| match shown.restore_failure() {
+        None => (
+            Kind::HistoryRestoring,
+            format!("Partition {id} is restoring its history (segments left: {count})"),
+        ),
+        Some(reason) => (
+            Kind::HistoryMissing,
+            format!(
+                "Partition {id} cannot restore some history (segments left: {count}): {reason}"
+            ),
+        ),
+    })
 }
 
 fn truncation(key: i64) -> String {

@@ -1,6 +1,6 @@
 //! A replica's tasks in a backup of its partition: it reads its frozen content for the root hash,
 //! uploads it, and writes the manifest, each at the request of the partition's leader. A task that
-//! has begun continues without further requests, within the upload's deadline.
+//! has begun continues without further requests, while it makes progress.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
@@ -12,7 +12,7 @@ use skep_backup::history::refresh_caches;
 use skep_backup::{
     BackupError, BackupId, Base, Cancel, ChunkIndex, IndexFiles, LogOfCheckpoint,
     PartitionIdentity, RetryPolicy, RootHash, UploadDraft, UploadOptions, UploadRequest,
-    WriteNotes, apart, apart_and_due, complete_backup, hash_content, publish, upload_chunks,
+    WriteNotes, apart, apart_and_due, complete_backup, hash_unless_stalled, publish, upload_chunks,
 };
 use skep_backup_service::content::{SnapshotContent, is_bookkeeping};
 use skep_backup_service::settings::BackupSettings;
@@ -238,14 +238,16 @@ impl BackupParts {
         let content = Arc::new(SnapshotContent::of_backup(Arc::new(backup.view.clone())));
         let state = match task {
             BackupTask::Compare => {
-                let hashed = hash_content(content, base, cancel);
-                match timeout(self.settings.limits.timeout, hashed).await {
-                    Ok(Ok((root, index))) => {
+                match hash_unless_stalled(content, base, cancel, self.settings.limits.timeout).await
+                {
+                    Ok((root, index)) => {
                         self.completed(backup.generation, id, index);
                         PartState::Compared(root)
                     }
-                    Ok(Err(error)) => PartState::Failed(error.to_string()),
-                    Err(_) => PartState::Failed("its content was not read in time".to_owned()),
+                    Err(BackupError::Stalled { .. }) => {
+                        PartState::Failed("its content was not read in time".to_owned())
+                    }
+                    Err(error) => PartState::Failed(error.to_string()),
                 }
             }
             BackupTask::Store => {
@@ -258,7 +260,7 @@ impl BackupParts {
                 };
                 let limit = self.settings.limits.timeout;
                 let log = timeout(limit, self.log_of(backup)).await;
-                let log = log.unwrap_or(Err(skep_backup::BackupError::Deadline { limit }));
+                let log = log.unwrap_or(Err(BackupError::Stalled { limit }));
                 let time = backup.time.max(0) as u64;
                 let request = UploadRequest {
                     identity,
@@ -316,7 +318,17 @@ impl BackupParts {
             found = pins.at(backup.checkpoint_id, backup.position, seals.then_some(backup.time)) => found,
         };
         let found = found.inspect_err(|reason| goes_without_index(backup, reason));
-        Some(Arc::new(IndexFiles::new(found.ok()?, hurry.clone())))
+        let (files, pending) = found.ok()?;
+        Some(Arc::new(
+            IndexFiles::new(files, hurry.clone()).with_pending(pending),
+        ))
+    }
+
+    /// Whether the index is still arriving from another replica, which should then upload instead.
+    pub fn awaits_index(&self) -> bool {
+        self.pins
+            .as_ref()
+            .is_some_and(|pins| pins.shown().is_receiving())
     }
 
     /// Writes the manifest of the uploaded content, and the cluster manifest if this was the last
@@ -398,7 +410,7 @@ impl BackupParts {
         let limits = &self.settings.limits;
         UploadOptions {
             bytes_per_second: limits.bytes_per_second.and_then(NonZeroU64::new),
-            deadline: limits.timeout,
+            timeout: limits.timeout,
             listings: self.settings.listings.clone(),
             ..UploadOptions::default()
         }

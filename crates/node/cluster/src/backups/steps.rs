@@ -49,10 +49,13 @@ pub async fn answer(
             PartState::Stored(draft) => NodeAnswer::RootHash(*draft.manifest.root_hash.as_bytes()),
             PartState::Failed(reason) => failed(reason),
         },
-        // The replica has not applied the checkpoint yet.
+        // `Working` would restart the leader's timeout.
         Some((None, Ok(latest))) if latest < wanted => {
             sleep(BEHIND_PAUSE).await;
-            NodeAnswer::Working
+            NodeAnswer::Refusal(
+                NodeRefusal::Exhausted,
+                "it has not applied the checkpoint yet".to_owned(),
+            )
         }
         Some((None, Ok(_))) => failed(
             "it has not kept the content of the checkpoint: it has restarted since, or the backup has ended",

@@ -17,9 +17,14 @@ struct Scripted {
     questions: RefCell<Vec<Search>>,
     commands: RefCell<Vec<Command>>,
     pauses: Cell<u32>,
+    is_restoring: bool,
 }
 
 impl Collecting for Scripted {
+    fn is_restoring(&self) -> bool {
+        self.is_restoring
+    }
+
     async fn cascades(&self) -> bool {
         true
     }
@@ -209,4 +214,20 @@ fn only_items_that_an_operation_fits_are_asked_for() {
             assert!(condition.contains(word), "{}: {condition}", kind.name());
         }
     }
+}
+
+#[tokio::test]
+async fn only_deletions_wait_for_restored_history() {
+    let partition = Scripted {
+        is_restoring: true,
+        ..cancelling()
+    };
+    partition
+        .waiting
+        .borrow_mut()
+        .insert(0, operation(BatchOperationType::DeleteProcessInstance));
+    let incomplete = page(6..8).map(|it| Answer::Incomplete(Box::new(it)));
+    partition.answers.borrow_mut().push_back(incomplete);
+    collect_all(&partition).await;
+    assert_eq!(given(&partition), [(6, 2, true)]);
 }

@@ -194,7 +194,9 @@ impl FromOthers {
             .here(self.others.partition)
             .ok()
             .and_then(|here| here.pins);
+        let received = || own.iter().for_each(|pins| pins.shown().received());
         let segments = own
+            .as_ref()
             .map(|pins| segment_files(pins.index()))
             .unwrap_or_default();
         for (number, file) in (0..).zip(&offer.files) {
@@ -202,6 +204,7 @@ impl FromOthers {
             if file.name.is_empty() || !file.name.bytes().all(is_plain) || number >= FILES_MAX {
                 return Err(TransferError::OutOfOrder);
             }
+            received();
             let is_local = {
                 let _work = work(Kind::CatchUp);
                 link_segment(&segments, &to.join(&file.name))
@@ -236,6 +239,7 @@ impl FromOthers {
             let mut pieces = std::pin::pin!(pieces.buffered(AT_ONCE));
             while let Some(piece) = pieces.next().await {
                 let piece = piece?;
+                received();
                 self.transfers.metrics.received(piece.len());
                 // This is the index's own thread.
                 let _work = work(Kind::CatchUp);

@@ -31,6 +31,7 @@ use tracing::{error, info, warn};
 use crate::committed_log::Log;
 use crate::index::backlog::Backlog;
 use crate::index::pins::Pins;
+use crate::index::restoring::{Restoring, Running};
 use crate::index::shown::Shown;
 
 /// Below the partitions, but enough for a tenth of a saturated CPU. With less, the index falls behind,
@@ -85,6 +86,7 @@ pub struct Feeding {
     pub inbox: Inbox,
     pub backlog: Arc<Backlog>,
     pub shown: Arc<Shown>,
+    pub restoring: Restoring,
 }
 
 /// Why the index cannot go on for now.
@@ -223,6 +225,8 @@ impl Feeding {
             pins: Arc::clone(&self.pins),
             is_backed_up: self.is_backed_up,
             checkpoint: None,
+            restoring: self.restoring.clone(),
+            restore: None,
             inbox: self.inbox.clone(),
             begin,
         };
@@ -267,7 +271,7 @@ impl Feeding {
             Err(NotGiven::Failed(reason)) => reason,
         };
         // Beginning anew gives up the history for good, and the others may be about to leave.
-        if is_learner || self.is_stopping() {
+        if is_learner || self.is_stopping() || self.shown.is_receiving() {
             return Err(Fault {
                 reason: format!("no other replica gives its index ({reason})"),
                 begins_anew: false,
@@ -368,6 +372,8 @@ struct Indexer {
     inbox: Inbox,
     /// Where the index continues in the log.
     begin: Progress,
+    restoring: Restoring,
+    restore: Option<Running>,
 }
 
 impl Indexer {
@@ -436,8 +442,10 @@ const fn is_of_backup(record_type: RecordType, intent: Intent) -> bool {
 
 impl Exporter for Indexer {
     fn open(&mut self, mark: Option<Mark>) -> Result<(), ExportError> {
-        self.checkpoint = None;
+        (self.checkpoint, self.restore) = (None, None);
         self.writer.open(mark)?;
+        let restore = self.restoring.start(&self.index, &self.shown);
+        self.restore = restore.map_err(|error| ExportError::Log(error.to_string()))?;
         if self.writer.needs_backfill() {
             self.backfill()?;
         }

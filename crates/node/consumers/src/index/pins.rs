@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use skep_backup::IndexFile;
 use skep_exporter::{Mark, PositionFile};
 use skep_index::given::remove;
-use skep_index::{Settings, given, pin, pinned_files, seal_pinned};
+use skep_index::{Settings, given, pin, pinned_files, pinned_pending, seal_pinned};
 use skep_protocol::{CheckpointId, Index, Position};
 use skep_system::clock::process_nonce;
 use tokio::time::sleep;
@@ -82,6 +82,11 @@ impl Pins {
     /// The directory of the partition's index.
     pub fn index(&self) -> &Path {
         &self.index
+    }
+
+    /// What others see of that index.
+    pub fn shown(&self) -> &Shown {
+        &self.shown
     }
 
     /// Whether the index should write what it has, since another replica waits for it.
@@ -208,14 +213,14 @@ impl Pins {
         entries.flatten().map(|entry| entry.path()).collect()
     }
 
-    /// The files of the index at a checkpoint, or why the backup has to go without them. History that
-    /// has ended by `seal_until` is sealed first.
+    /// The files of the index at a checkpoint and the names of its pending segments, or why the backup
+    /// has to go without them. History that has ended by `seal_until` is sealed first.
     pub async fn at(
         &self,
         checkpoint: CheckpointId,
         position: Position,
         seal_until: Option<i64>,
-    ) -> Result<Vec<IndexFile>, String> {
+    ) -> Result<(Vec<IndexFile>, Vec<String>), String> {
         let pinned = self.path(checkpoint, position);
         let begun = Instant::now();
         loop {
@@ -268,11 +273,12 @@ fn seal(pinned: &Path, settings: Settings, time: i64) {
     }
 }
 
-fn files(pinned: &Path) -> Result<Vec<IndexFile>, String> {
+fn files(pinned: &Path) -> Result<(Vec<IndexFile>, Vec<String>), String> {
     let files = pinned_files(pinned).map_err(|error| error.to_string())?;
     let files = files.into_iter();
     let files = files.map(|file| IndexFile::new(file.path, file.bytes, &file.summary));
-    Ok(files.collect())
+    let pending = pinned_pending(pinned).map_err(|error| error.to_string())?;
+    Ok((files.collect(), pending))
 }
 
 fn release(directory: &Path) {

@@ -9,6 +9,8 @@ use skep_protocol::Position;
 
 /// An index that has rows to write does so within this time, or fails again.
 const PROBATION: Duration = Duration::from_secs(90);
+/// How long an interrupted transfer is repeated before its history is given up: a broker restarts sooner.
+const TRANSFER_PATIENCE: Duration = Duration::from_secs(15 * 60);
 
 /// What others see of a partition's index.
 #[derive(Default)]
@@ -18,6 +20,9 @@ pub struct Shown {
     failure: Mutex<Option<String>>,
     /// The failure after which it has not written yet, and when it continued.
     former_failure: Mutex<Option<(String, Instant)>>,
+    restore_failure: Mutex<Option<String>>,
+    /// When a piece of another replica's index last arrived, until that is open.
+    received_at: Mutex<Option<Instant>>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
@@ -63,7 +68,27 @@ impl Shown {
 
     /// Shows the index, or none.
     pub fn set(&self, index: Option<(Index, Arc<Status>)>) {
+        lock(&self.received_at).take_if(|_| index.is_some());
         *lock(&self.index) = index;
+    }
+
+    /// Notes that another replica is sending its index.
+    pub fn received(&self) {
+        *lock(&self.received_at) = Some(Instant::now());
+    }
+
+    /// Whether that index is awaited.
+    pub fn is_receiving(&self) -> bool {
+        lock(&self.received_at).is_some_and(|at| at.elapsed() < TRANSFER_PATIENCE)
+    }
+
+    /// Why the pending segments cannot be restored at present.
+    pub fn restore_failure(&self) -> Option<String> {
+        lock(&self.restore_failure).clone()
+    }
+
+    pub(super) fn set_restore_failure(&self, failure: Option<String>) {
+        *lock(&self.restore_failure) = failure;
     }
 
     /// Says why it cannot go on, or that it can.

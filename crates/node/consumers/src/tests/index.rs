@@ -24,12 +24,15 @@ use crate::index::pins::Pins;
 struct Other {
     pins: Option<(Arc<Pins>, Handle)>,
     was_asked: AtomicBool,
+    /// The indexes of a voter that asks. Its first transfer breaks off.
+    voter: Option<Arc<Indexes>>,
 }
 
 impl OtherIndexes for Other {
     fn fetch(&self, position: Position, to: &Path, _: &dyn Fn() -> bool) -> Result<(), NotGiven> {
         let (pins, runtime) = self.pins.as_ref().ok_or(NotGiven::None)?;
         if !self.was_asked.swap(true, Ordering::Relaxed) {
+            self.voter.iter().for_each(|it| it.all()[0].1.received());
             return Err(NotGiven::Failed("no answer".to_owned()));
         }
         let offered = runtime.block_on(pins.now(position));
@@ -38,7 +41,7 @@ impl OtherIndexes for Other {
     }
 
     fn is_learner(&self) -> bool {
-        true
+        self.voter.is_none()
     }
 }
 
@@ -188,4 +191,29 @@ fn stopped_index_starts_again_or_is_deleted() {
     replica.indexes.delete(PARTITION).unwrap();
     let directory = &broker.0.index.as_ref().unwrap().directory;
     assert_eq!(std::fs::read_dir(directory).unwrap().count(), 0);
+}
+
+#[test]
+fn voter_repeats_an_interrupted_transfer() {
+    let mut log = Log::new();
+    let brokers = [0, 1].map(|node_id| log.broker(node_id, &[]));
+    let old = first(&mut log, &brokers[0]);
+    let indexes = Indexes::open(&brokers[1].0, Arc::default())
+        .unwrap()
+        .unwrap();
+    let other = Other {
+        pins: old
+            .indexes
+            .pins(PARTITION)
+            .zip(Some(log.runtime.handle().clone())),
+        voter: Some(Arc::clone(&indexes)),
+        ..Other::default()
+    };
+    let new = Replica::start_in(&mut log, indexes, &brokers[1].1, other);
+    new.install_snapshot(&log);
+    new.has_all(&log);
+    assert_eq!(new.rows(), old.rows());
+    assert!(!new.indexes.all()[0].1.is_receiving());
+    old.indexes.stop();
+    new.indexes.stop();
 }

@@ -66,6 +66,12 @@ pub struct PartitionReport {
     /// The version of that broker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub broker_version: Option<String>,
+    /// The uncompressed bytes that a running upload has stored or found in the store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub processed_bytes: Option<u64>,
+    /// Whether it is complete without the search index.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub index_omitted: bool,
 }
 
 impl From<&BackupStatus> for Report {
@@ -95,6 +101,8 @@ impl From<&PartitionStatus> for PartitionReport {
             checkpoint_position: detail.checkpoint_position,
             broker_id: detail.broker_id,
             broker_version: detail.broker_version.clone(),
+            processed_bytes: detail.processed_bytes,
+            index_omitted: detail.omits_index(),
         }
     }
 }
@@ -125,6 +133,21 @@ impl Report {
             details.map(part).collect()
         };
         self.backup_id == other.backup_id && parts(self) == parts(other)
+    }
+
+    /// A line if the backup lacks history, or else nothing.
+    pub fn omission(&self) -> &'static str {
+        match self.details.iter().any(|it| it.index_omitted) {
+            true => "It lacks an index, so a restore would lose ended instances.\n",
+            false => "",
+        }
+    }
+
+    /// How far the running uploads are, once they have reported that.
+    pub fn progress(&self) -> Option<String> {
+        let each = self.details.iter().filter_map(|it| it.processed_bytes);
+        let bytes = indicatif::HumanBytes(each.reduce(u64::saturating_add)?);
+        Some(format!("{bytes} processed in the unfinished partitions"))
     }
 
     /// The number of completed partitions.
@@ -201,8 +224,9 @@ pub fn show(report: &Report, json: bool) -> Result<String, Failure> {
         text.push_str(&format!(": {}", line(reason.trim())));
     }
     text.push('\n');
-    if let Some(verification) = verification(report) {
-        text.push_str(&format!("{verification}\n"));
+    text.push_str(report.omission());
+    if let Some(note) = verification(report).or_else(|| report.progress()) {
+        text.push_str(&format!("{note}\n"));
     }
     text.push('\n');
     let head = [

@@ -120,9 +120,10 @@ fn ended(report: &Report, json: bool) -> Result<String, Failure> {
     }
     let partitions = report.details.len();
     Ok(format!(
-        "Backup {} is completed ({partitions} partition{}).\n",
+        "Backup {} is completed ({partitions} partition{}).\n{}",
         report.backup_id,
-        if partitions == 1 { "" } else { "s" }
+        if partitions == 1 { "" } else { "s" },
+        report.omission()
     ))
 }
 
@@ -135,8 +136,9 @@ impl Shown {
             return Shown(None);
         }
         let bar = ProgressBar::new(0).with_message(format!("backup {id}"));
-        let style =
-            ProgressStyle::with_template("{msg} {wide_bar} {pos}/{len} partitions {elapsed}");
+        let style = ProgressStyle::with_template(
+            "{msg} {wide_bar} {pos}/{len} partitions {elapsed} {prefix}",
+        );
         Shown(Some(match style {
             Ok(style) => bar.with_style(style),
             Err(_) => bar,
@@ -147,6 +149,7 @@ impl Shown {
         if let Some(bar) = &self.0 {
             bar.set_length(report.details.len() as u64);
             bar.set_position(report.completed() as u64);
+            bar.set_prefix(report.progress().unwrap_or_default());
         }
     }
 

@@ -172,6 +172,10 @@ async fn matching(
     };
     api.each_page("/process-instances/search", &filter, take)
         .await?;
+    if states.contains(&"COMPLETED") && crate::http::has_lacked_history() {
+        let text = "the filter may match instances that are not restored yet. Run the command again when the history is complete";
+        return Err(Failure::new(Code::Unreachable, text));
+    }
     for key in &keys {
         called.remove(key);
     }

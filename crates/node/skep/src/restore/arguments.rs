@@ -144,6 +144,10 @@ pub struct OfflineArguments {
     /// configuration; variable ZEEBE_RESTORE_CONFIGURED_LAYOUT
     #[arg(long)]
     pub configured_layout: bool,
+    /// Finish without the history of ended instances, which the broker then restores while it runs;
+    /// variable ZEEBE_RESTORE_DEFER_HISTORY
+    #[arg(long)]
+    pub defer_history: bool,
     /// Print what would be done, without reading the content or changing anything
     #[arg(long)]
     pub dry_run: bool,
@@ -206,6 +210,10 @@ impl RestoreArguments {
         let is_whole = self.cluster || self.undo.is_some() || self.discard_previous.is_some();
         if offline.drill && (is_whole || single.are_wanted()?) {
             let text = "--drill applies only to 'skep restore offline'. To restore within a running drill, give its address without --drill";
+            return Err(Failure::new(Code::Usage, text));
+        }
+        if offline.defer_history && (is_whole || single.are_wanted()?) {
+            let text = "--defer-history applies only to 'skep restore offline'. An in-place restore does that by itself";
             return Err(Failure::new(Code::Usage, text));
         }
         if offline.configured_layout && (is_whole || single.are_wanted()?) {

@@ -115,7 +115,7 @@ fn a_hung_upload_ends_by_its_deadline_and_disturbs_nobody() {
     scene.take("1");
     scene.proxy.await_hung_request();
     scene.assert_undisturbed();
-    scene.assert_fails("1", "the upload did not end within 4s");
+    scene.assert_fails("1", "the upload made no progress for 4s");
     scene.mend();
 }
 

@@ -9,14 +9,14 @@ use crate::common::cluster::Cluster;
 use crate::common::restorable::backup_files;
 use crate::common::{Place, repository};
 
-fn deploy(place: &Place) {
+pub fn deploy(place: &Place) {
     place.insist(&[
         "deploy",
         repository().join("examples/order.bpmn").to_str().unwrap(),
     ]);
 }
 
-fn orders(port: u16) {
+pub fn orders(port: u16) {
     start(port, 100);
     complete(port, 100);
 }

@@ -115,6 +115,7 @@ impl World {
         let config = crate::settings::parse(variables)?;
         erase(&config.data.directory)?;
         let request = RestoreRequest {
+            defers_history: false,
             layout: LayoutSource::InEffect,
             point: selection.point.into(),
             timeline: selection.timeline,

@@ -22,6 +22,7 @@ use tokio::time::timeout;
 
 use super::row::{Row, Truncation, present};
 use crate::failure::Failure;
+use crate::rest::incomplete::{Incomplete, restoring};
 use crate::rest::problem::Problem;
 
 /// Fields with keys of the partition that has the row.
@@ -51,9 +52,20 @@ pub struct Indexes {
     pub time_limit: Duration,
     /// The caller's rights; `None` if nothing is checked.
     pub rights: Option<Arc<Rights>>,
+    /// Notes answers that lack history. Without it, they are errors.
+    pub incomplete: Option<Arc<Incomplete>>,
 }
 
 impl Indexes {
+    /// For a handler that must not act on a part of the history.
+    #[must_use]
+    pub fn with_all_history(self) -> Indexes {
+        Indexes {
+            incomplete: None,
+            ..self
+        }
+    }
+
     /// All rows of the caller's tenants, for a handler that has checked another permission.
     pub fn of_tenants(&self) -> Indexes {
         let tenants = self.rights.as_ref().map(|rights| rights.tenants.clone());
@@ -124,6 +136,10 @@ impl Indexes {
             .map(|rights| access::restrict(question.clone(), rights));
         let question = restricted.as_ref().unwrap_or(question);
         match timeout(time_limit, self.queries.ask(partition, question)).await {
+            Ok(Ok(Answer::Incomplete(answer))) => {
+                self.incomplete.as_ref().ok_or_else(restoring)?.note();
+                Ok(*answer)
+            }
             Ok(answer) => Ok(answer?),
             Err(_) => {
                 let detail = format!("Partition {partition} did not answer the search in time");

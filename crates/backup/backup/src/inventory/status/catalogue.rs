@@ -140,6 +140,7 @@ impl Part {
             stored_bytes: part.stored_bytes,
             new_bytes: part.new_bytes,
             index_bytes: part.index_bytes,
+            processed_bytes: None,
         }
     }
 }

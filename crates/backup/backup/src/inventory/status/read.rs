@@ -198,7 +198,8 @@ async fn partition_status(
     }
     Ok(PartitionStatus {
         created_at_ms,
-        last_updated_at_ms: created_at_ms,
+        last_updated_at_ms: started.updated_at_ms.or(created_at_ms),
+        processed_bytes: started.processed_bytes,
         snapshot_id: started.identity.snapshot_id,
         checkpoint_position: Some(started.identity.checkpoint_position),
         broker_id: Some(started.identity.node_id),

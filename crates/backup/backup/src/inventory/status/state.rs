@@ -60,6 +60,8 @@ pub struct PartitionStatus {
     pub new_bytes: Option<u64>,
     /// The part of `stored_bytes` that is for the index; `None` if the backup goes without it.
     pub index_bytes: Option<u64>,
+    /// The uncompressed bytes that a running upload has stored or found in the store.
+    pub processed_bytes: Option<u64>,
 }
 
 /// The status of a backup.
@@ -93,7 +95,13 @@ impl PartitionStatus {
             stored_bytes: None,
             new_bytes: None,
             index_bytes: None,
+            processed_bytes: None,
         }
+    }
+
+    /// Whether it is complete without the search index.
+    pub const fn omits_index(&self) -> bool {
+        self.stored_bytes.is_some() && self.index_bytes.is_none()
     }
 
     pub(super) fn completed(summary: &PartitionSummary) -> Self {

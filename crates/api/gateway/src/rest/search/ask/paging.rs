@@ -55,11 +55,13 @@ impl Indexes {
             search.after = rows.pop().map(|last| last.place);
             (search.limit, search.skip) = (search.limit - search.skip, 0);
         }
-        let page = self.merge(&partitions, &search, prepare).await?;
+        let mut page = self.merge(&partitions, &search, prepare).await?;
         // An index that has stopped counting may have any number of further rows.
         request
             .order
             .check_skipped(if page.is_more { u64::MAX } else { page.total })?;
+        // Clients that know only the standard fields learn that the total is a lower bound.
+        page.is_more |= self.incomplete.as_ref().is_some_and(|it| it.is_noted());
         // A cursor continues after a short page, but the next offset would skip rows.
         if page.is_cut && matches!(request.order.paging, Paging::From(_)) {
             return Err(Problem::invalid_argument(format!(

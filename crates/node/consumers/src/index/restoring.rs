@@ -1,0 +1,206 @@
+//! Restores the pending segments of an open index, newest first: from the data that an in-place
+//! restore has kept, or else from any backup that has them.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use skep_backup::{
+    BackupError, Cancel, PartitionId, RestoreError, RestoreOptions, StoredIndex, find_segments,
+    restore_index,
+};
+use skep_backup_service::SetupError;
+use skep_backup_service::store::open_blob_store;
+use skep_config::BackupStoreConfig;
+use skep_data_dir::Places;
+use skep_governor::{Kind, work};
+use skep_index::given::remove;
+use skep_index::{Index, IndexError, link_segment, segment_files};
+use skep_system::backoff::Backoff;
+use skep_system::shutdown::unless;
+use tracing::{info, warn};
+
+use crate::index::shown::Shown;
+
+/// The ending of the directory with the segment that is being restored.
+pub(super) const RESTORING: &str = "restoring";
+
+/// How long the index waits before it opens, so that nobody sees a small history incomplete.
+const HEAD_START: Duration = Duration::from_secs(1);
+const RETRY_MIN: Duration = Duration::from_secs(1);
+const RETRY_MAX: Duration = Duration::from_secs(30);
+/// The longest pause for a missing segment: looking for it reads the manifests of all backups.
+const SEARCH_PAUSE_MAX: Duration = Duration::from_secs(600);
+/// Chunks that are read at once, which takes memory from a running broker.
+const PARALLELISM: usize = 2;
+
+/// Where the segments of one partition come from.
+#[derive(Clone)]
+pub struct Restoring {
+    pub partition: PartitionId,
+    /// The directory of its index.
+    pub directory: PathBuf,
+    pub places: Places,
+    pub store: Option<BackupStoreConfig>,
+    /// Disk space that is left to processing.
+    pub reserved_bytes: u64,
+    /// Whether to give up what the store lacks.
+    pub discards_missing: bool,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Obstacle {
+    /// Waiting does not help.
+    #[error("{0}")]
+    Missing(String),
+    #[error("the disk of the index is full")]
+    Full,
+    #[error(transparent)]
+    Setup(#[from] SetupError),
+    #[error(transparent)]
+    Store(#[from] BackupError),
+    #[error(transparent)]
+    Restore(#[from] RestoreError),
+    #[error(transparent)]
+    Index(#[from] IndexError),
+    #[error(transparent)]
+    Disk(#[from] std::io::Error),
+}
+
+/// The thread that restores. It ends when this is dropped, so that another index can take the directory.
+pub struct Running(Cancel, Option<std::thread::JoinHandle<()>>);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        self.0.cancel();
+        // After a panic, the log has its message.
+        let _ = self.1.take().map(std::thread::JoinHandle::join);
+    }
+}
+
+impl Restoring {
+    /// Starts to restore what an index lacks, if anything.
+    pub fn start(&self, index: &Index, shown: &Arc<Shown>) -> std::io::Result<Option<Running>> {
+        shown.set_restore_failure(None);
+        if index.pending().is_empty() {
+            return Ok(None);
+        }
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()?;
+        let (this, index, shown, cancel) = (
+            self.clone(),
+            index.clone(),
+            Arc::clone(shown),
+            Cancel::new(),
+        );
+        let (stop, (is_running, ended)) = (cancel.clone(), std::sync::mpsc::channel::<()>());
+        let thread = std::thread::Builder::new().name("index-restore".to_owned());
+        let thread = thread.spawn(move || {
+            runtime.block_on(unless(stop.cancelled(), this.run(&index, &shown)));
+            drop(is_running);
+            // A store that hangs must not hold up the broker's shutdown.
+            runtime.shutdown_background();
+        })?;
+        let _ = ended.recv_timeout(HEAD_START);
+        Ok(Some(Running(cancel, Some(thread))))
+    }
+
+    async fn run(&self, index: &Index, shown: &Shown) {
+        let (partition, staging) = (self.partition.0, self.directory.with_extension(RESTORING));
+        let mut backoff = Backoff::new(RETRY_MIN, SEARCH_PAUSE_MAX);
+        loop {
+            let attempt = self.attempt(index, shown, &staging).await;
+            // The next attempt reports a failure.
+            let _ = remove(&staging);
+            let Err(obstacle) = attempt else {
+                return info!(partition, "the history is restored");
+            };
+            let mut pause = backoff.advance();
+            match obstacle {
+                Obstacle::Missing(reason) if self.discards_missing => {
+                    let segments = index.pending().len();
+                    index.discard_pending();
+                    return warn!(
+                        partition,
+                        reason,
+                        segments,
+                        "discarding history that cannot be restored, as zeebe.broker.index.discardMissingHistory asks"
+                    );
+                }
+                Obstacle::Missing(_) => {}
+                _ => pause = pause.min(RETRY_MAX),
+            }
+            warn!(partition, reason = %obstacle, again_in = ?pause, "some history cannot be restored");
+            shown.set_restore_failure(Some(obstacle.to_string()));
+            tokio::time::sleep(pause).await;
+        }
+    }
+
+    /// Restores all segments that can be had.
+    async fn attempt(&self, index: &Index, shown: &Shown, staging: &Path) -> Result<(), Obstacle> {
+        remove(staging)?;
+        std::fs::create_dir_all(staging)?;
+        self.link_kept(index, staging).await?;
+        let names = index.pending();
+        if names.is_empty() {
+            return Ok(());
+        }
+        let store = self
+            .store
+            .as_ref()
+            .ok_or_else(|| Obstacle::Missing("no backup store is configured".to_owned()))?;
+        let store = open_blob_store(store)?;
+        let options = RestoreOptions {
+            parallelism: PARALLELISM,
+            ..RestoreOptions::default()
+        };
+        let found = find_segments(&*store, self.partition, &names, &options.retry).await?;
+        let mut missing = (found.len() < names.len())
+            .then(|| format!("no backup in {} has it", store.location()));
+        for (name, segment) in names.iter().filter_map(|it| found.get_key_value(it)) {
+            self.check_space(segment)?;
+            match restore_index(&store, self.partition, segment, staging, &options).await {
+                Err(RestoreError::ChunkDamaged { path, kind, .. }) => {
+                    missing = Some(format!("{path} in the backup store is {kind}"));
+                    continue;
+                }
+                restored => restored?,
+            }
+            match index.attach(&staging.join(name)) {
+                Err(IndexError::Damaged { what, .. }) => {
+                    missing = Some(format!("{name} was damaged when it was backed up ({what})"));
+                    continue;
+                }
+                attached => attached?,
+            }
+            shown.set_restore_failure(None);
+        }
+        missing.map_or(Ok(()), |reason| Err(Obstacle::Missing(reason)))
+    }
+
+    async fn link_kept(&self, index: &Index, staging: &Path) -> Result<(), IndexError> {
+        let own = self.directory.file_name().unwrap_or_default();
+        let kept = self.places.kept_indexes().into_iter();
+        let kept = BTreeMap::from_iter(kept.flat_map(|it| segment_files(&it.join(own))));
+        for file in index.pending().iter().map(|name| staging.join(name)) {
+            // Lets a shutdown in.
+            tokio::task::yield_now().await;
+            let _work = work(Kind::Index);
+            if link_segment(&kept, &file) {
+                index.attach(&file)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn check_space(&self, segment: &StoredIndex) -> Result<(), Obstacle> {
+        let needed = segment
+            .files
+            .iter()
+            .fold(self.reserved_bytes, |sum, it| sum.saturating_add(it.bytes));
+        let free = skep_system::disk::space(&self.directory)?.free;
+        (free > needed).then_some(()).ok_or(Obstacle::Full)
+    }
+}
