@@ -167,6 +167,23 @@ const PLAIN: &[&[Operation]] = &[
         ),
         Scale(Change::Excursion, Disturbance::BrokenDisks),
     ],
+    // A new broker with `standby.enabled` joins a grown cluster that has restored a backup of level 3.
+    &[
+        AddStandby {
+            brokers: 1,
+            delay_ms: 0,
+        },
+        Upgrade,
+        Scale(
+            Change::Resize {
+                brokers: 3,
+                added_partitions: 2,
+            },
+            Disturbance::None,
+        ),
+        RestoreInPlace(backup(1)),
+        Scale(Change::ReplaceDead(2), Disturbance::None),
+    ],
 ];
 
 /// The store fails when one of these operations changes its history.
@@ -175,13 +192,32 @@ const WITH_OUTAGES: &[&[Operation]] = &[
     &[Backup, BACK, Undo, Undo, RestoreRanges],
 ];
 
+/// The standby is killed at the first write of the last operation.
+const KILLED_STANDBY: [Operation; 3] = [
+    AddStandby {
+        brokers: 1,
+        delay_ms: 0,
+    },
+    ChangeRoles(RoleChange::Switchover),
+    Replace([Empty; 3]),
+];
+
 /// The number of seeds of the scenario `regression`.
 pub const fn regression_count() -> usize {
-    PLAIN.len() + WITH_OUTAGES.len()
+    PLAIN.len() + WITH_OUTAGES.len() + 1
 }
 
 pub fn steps(seed: u64) -> Vec<Step> {
     let number = seed as usize % regression_count();
+    if number + 1 == regression_count() {
+        let mut steps = KILLED_STANDBY.map(Step::from);
+        steps[2].injection = Some(Injection {
+            fault: Fault::KillOtherSites,
+            after: 0,
+            counted: Requests::Writes,
+        });
+        return steps.into();
+    }
     let injection = (number >= PLAIN.len()).then_some(Injection {
         fault: Fault::Disconnect,
         after: 0,

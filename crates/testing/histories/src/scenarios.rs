@@ -97,6 +97,10 @@ pub fn settings(scenario: Scenario, seed: u64) -> Settings {
         has_default_intervals: matches!(scenario, Scenario::Costs | Scenario::Progress),
         continuous: !matches!(scenario, Scenario::Replacement) || seed.is_multiple_of(2),
         index_backup: true,
+        holds_level: matches!(scenario, Scenario::Regression)
+            && crate::regressions::steps(seed)
+                .iter()
+                .any(|it| matches!(it.operation, Upgrade)),
         // A lease would hide a fence that a switchover lifts too early.
         lease: matches!(scenario, Scenario::Promotion),
         retention: Retention {

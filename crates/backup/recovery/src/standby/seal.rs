@@ -6,7 +6,10 @@
 
 use serde::Deserialize as _;
 use skep_backup::history::{Cause, Origin, Planner, Search, Timeline};
-use skep_backup::{PartitionId, RestoreError, RestorePoint, RetryPolicy, StoreOwner, read_backup};
+use skep_backup::{
+    ClusterManifest, PartitionId, PartitionManifest, RestoreError, RestorePoint, RetryPolicy,
+    StoreOwner, read_backup,
+};
 use skep_data_dir::{
     IdentityFile, Incarnation, KeptIdentity, RestoreMarker, RoleChange, StandbyRecord,
 };
@@ -85,20 +88,27 @@ impl StandbyData {
     pub async fn join_empty(&self, timeline: &Timeline) -> Result<(), RestoreError> {
         let backup = origin_of(timeline)?.backup_id;
         let base = read_backup(&*self.store, backup, &RetryPolicy::never()).await;
-        let level = Feature::ClusterScaling.level().0;
-        let is_scalable = self.is_scalable()
-            || (base.iter().flat_map(|(_, manifests)| manifests))
-                .any(|one| one.identity.state_version >= level);
+        let allows_scaling = |(base, _): &(ClusterManifest, _)| {
+            let level = Feature::ClusterScaling.level().0;
+            base.partitions
+                .iter()
+                .any(|one| one.identity.state_version >= level)
+        };
+        let mut is_scalable = self.is_scalable() || base.as_ref().is_ok_and(allows_scaling);
+        if !is_scalable && self.config.partitions_count() < origin_of(timeline)?.partition_count {
+            // A cluster that has grown may have restored a backup from before its upgrade.
+            is_scalable = self
+                .latest_backup()
+                .await?
+                .as_ref()
+                .is_some_and(allows_scaling);
+        }
         let (cluster_id, spread) = match (base, self.current().head()) {
             (Ok((base, _)), _) => (base.cluster_id.clone(), base.message_partitions()),
             // Retention may have deleted that backup. All related timelines spread messages alike.
             (Err(_), Some(head)) => (head.cluster_id, head.message_partitions),
             (Err(error), None) => {
-                let search = Search::any(now_ms(), RetryPolicy::default());
-                let latest = Planner::open(&*self.store, search).await?.latest_backup();
-                let (base, _) =
-                    read_backup(&*self.store, latest.ok_or(error)?, &RetryPolicy::default())
-                        .await?;
+                let (base, _) = self.latest_backup().await?.ok_or(error)?;
                 (base.cluster_id.clone(), base.message_partitions())
             }
         };
@@ -110,6 +120,17 @@ impl StandbyData {
             data.record_seal(&timeline, marker)
         })
         .await
+    }
+
+    async fn latest_backup(
+        &self,
+    ) -> Result<Option<(ClusterManifest, Vec<PartitionManifest>)>, RestoreError> {
+        let retry = RetryPolicy::default();
+        let planner = Planner::open(&*self.store, Search::any(now_ms(), retry)).await?;
+        match planner.latest_backup() {
+            Some(latest) => Ok(Some(read_backup(&*self.store, latest, &retry).await?)),
+            None => Ok(None),
+        }
     }
 
     /// Gives the layout the partitions with which a timeline begins, durably.

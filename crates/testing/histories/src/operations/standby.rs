@@ -215,6 +215,8 @@ impl World {
             .current()
             .is_some_and(|it| it.cause == skep_admin::Cause::EmptyStart)
         {
+            // One that was killed first repeats the archive since its last flush.
+            standby.supervise()?;
             sleep(POLL_MAX);
             standby.supervise()?;
             let found = eventually(|| standby.search(&self.ledger))?;
