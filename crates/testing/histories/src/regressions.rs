@@ -14,6 +14,16 @@ use crate::scenarios::FIRST;
 
 const BACK: Operation = RestoreInPlace(backup(FIRST));
 
+const fn resize(brokers: u8, added_partitions: u8) -> Operation {
+    Scale(
+        Change::Resize {
+            brokers,
+            added_partitions,
+        },
+        Disturbance::None,
+    )
+}
+
 const PLAIN: &[&[Operation]] = &[
     // An empty start reuses no key.
     &[DeleteBackup(1), Replace([Empty; 3])],
@@ -91,13 +101,7 @@ const PLAIN: &[&[Operation]] = &[
     // A new disk joins a cluster that has grown since its restore.
     &[
         RestoreInPlace(backup(1)),
-        Scale(
-            Change::Resize {
-                brokers: 3,
-                added_partitions: 2,
-            },
-            Disturbance::None,
-        ),
+        resize(3, 2),
         Replace([Intact, RestoredAgain, Intact]),
     ],
     // A test during maintenance does not take production's backups.
@@ -130,33 +134,15 @@ const PLAIN: &[&[Operation]] = &[
             delay_ms: 0,
         },
         KillStandby { loses_volume: true },
-        Scale(
-            Change::Resize {
-                brokers: 1,
-                added_partitions: 0,
-            },
-            Disturbance::None,
-        ),
+        resize(1, 0),
         ChangeRoles(RoleChange::Switchover),
         KillStandby { loses_volume: true },
         ChangeRoles(RoleChange::Switchover),
     ],
     // The volumes of a former cluster that had added partitions.
     &[
-        Scale(
-            Change::Resize {
-                brokers: 3,
-                added_partitions: 2,
-            },
-            Disturbance::None,
-        ),
-        Scale(
-            Change::Resize {
-                brokers: 1,
-                added_partitions: 2,
-            },
-            Disturbance::None,
-        ),
+        resize(3, 2),
+        resize(1, 2),
         Replace([Empty; 3]),
         Scale(
             Change::Resize {
@@ -174,15 +160,40 @@ const PLAIN: &[&[Operation]] = &[
             delay_ms: 0,
         },
         Upgrade,
-        Scale(
-            Change::Resize {
-                brokers: 3,
-                added_partitions: 2,
-            },
-            Disturbance::None,
-        ),
+        resize(3, 2),
         RestoreInPlace(backup(1)),
         Scale(Change::ReplaceDead(2), Disturbance::None),
+    ],
+    // Removed brokers leave no record behind.
+    &[
+        resize(1, 0),
+        Scale(Change::Excursion, Disturbance::KillAll),
+        Replace([RolledBack; 3]),
+        resize(3, 0),
+    ],
+    // Nor a clock.
+    &[
+        resize(1, 0),
+        Scale(Change::Excursion, Disturbance::KillAll),
+        Skew { ms: 180_000_000 },
+        Backup,
+    ],
+    // A replica on an empty volume adopts the routing of its grown cluster.
+    &[
+        resize(3, 2),
+        Replace([Empty, Late, Empty]),
+        Replace([Empty, RolledBack, Untouched]),
+        Backup,
+    ],
+    // A clone whose clock is behind leaves the past to its original.
+    &[
+        Skew { ms: -180_000_000 },
+        resize(3, 1),
+        Backup,
+        TestDuringMaintenance {
+            origin: Origin::Clone,
+            keeps_running: false,
+        },
     ],
 ];
 

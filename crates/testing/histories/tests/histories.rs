@@ -68,32 +68,10 @@ fn a_slow_leader_that_stays_is_found() {
 #[test]
 fn former_failures_stay_fixed() {
     let count = skep_histories::regression_count();
-    assert_passes(&format!("--scenario=regression --seed=0 --seeds={count}"));
-}
-
-#[test]
-fn removed_brokers_leave_no_record_or_clock_behind() {
-    for (seed, event) in [(588_366_800, "Replace([RolledBack"), (215_373_142, "Skew")] {
-        let trace = assert_passes(&format!("--seed={seed} --verbose"));
-        assert!(
-            trace
-                .split_once("Scale(")
-                .is_some_and(|(_, later)| later.contains(event))
-        );
-    }
-}
-
-#[test]
-fn replica_on_an_empty_volume_adopts_the_routing_of_its_grown_cluster() {
-    let trace = assert_passes("--seed=511289781 --verbose --log=skep_broker::scaling=info");
+    let trace = assert_passes(&format!(
+        "--scenario=regression --seed=0 --seeds={count} --verbose --log=skep_broker::scaling=info"
+    ));
     assert!(trace.contains("restarts with the routing of its cluster"));
-}
-
-#[test]
-fn a_clone_whose_clock_is_behind_leaves_the_past_to_its_original() {
-    let trace = assert_passes("--seed=651177888 --verbose");
-    let (_, later) = trace.split_once("Skew { ms: -").unwrap_or_default();
-    assert!(later.contains("TestDuringMaintenance { origin: Clone"));
 }
 
 /// The only broker is killed during a scale-out, and returns beside two spare ones that are standbys.
