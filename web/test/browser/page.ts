@@ -92,6 +92,8 @@ const tags = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-prac
 
 /** Fails with what axe finds by the rules of WCAG 2.2 AA, or only by those about colours. */
 export async function isAccessible(page: Page, about?: "colours"): Promise<void> {
+  // After a click on a link, the page's code may still be loading.
+  await page.locator("h1").first().waitFor({ state: "attached" });
   if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe);
   const rules = { type: "rule", values: ["color-contrast", "link-in-text-block"] };
   const runOnly = about === "colours" ? rules : { type: "tag", values: tags };
