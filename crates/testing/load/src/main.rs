@@ -42,6 +42,7 @@ mod stolen;
 mod table;
 mod throughput;
 mod traffic;
+mod waiting;
 mod waits;
 mod window;
 
@@ -119,6 +120,9 @@ enum Command {
     Waits(waits::Arguments),
     /// The history of realistic orders: size, searches, backups after a change of leader, and restores.
     History(history::Arguments),
+    /// Many waiting instances with 5 kB each: memory, a restart, new work, and backup and restore
+    /// compared with tar and zstd.
+    Waiting(waiting::Arguments),
     /// Time from start to ready and memory, without load.
     Startup(BrokerArguments),
     /// A broker has lost its data, or was away: time until it has caught up, and what that costs the
@@ -477,6 +481,7 @@ impl Command {
             | Command::Standby(StandbyArguments { broker, .. })
             | Command::Exporters(ExportersArguments { broker, .. })
             | Command::History(history::Arguments { broker, .. })
+            | Command::Waiting(waiting::Arguments { broker, .. })
             | Command::Waits(waits::Arguments { broker, .. })
             | Command::Startup(broker) => broker.clone(),
             Command::Large(arguments) => arguments.broker(),
@@ -523,6 +528,7 @@ fn run(command: Command) -> Result<String, Failure> {
             Command::Journal(arguments) => journal::measure(&arguments).await.map(report),
             Command::Shapes(arguments) => shapes::measure(&arguments).await.map(report),
             Command::History(arguments) => history::measure(&arguments).await.map(report),
+            Command::Waiting(arguments) => waiting::measure(&arguments).await.map(report),
             Command::Waits(arguments) => waits::measure(&arguments).await.map(report),
             Command::Startup(arguments) => startup::measure(&arguments).await.map(report),
             Command::Standby(arguments) => standby::measure(&arguments).await.map(report),
