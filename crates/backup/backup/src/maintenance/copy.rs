@@ -25,6 +25,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
 use skep_blob::{BlobErrorKind, BlobRef, PutOutcome};
+use tokio::time::Instant;
 
 use crate::chunk::StoredObject;
 use crate::error::BackupError;
@@ -164,6 +165,7 @@ pub async fn copy_backup(
         backup,
         progress,
         options,
+        begun: Instant::now(),
     };
     let history = copy.history().await?;
     let mut parts = Vec::with_capacity(manifests.len());
@@ -177,11 +179,7 @@ pub async fn copy_backup(
     }
     let mut report = CopyReport::default();
     for part in &parts {
-        let limit = UPLOAD_DEADLINE_MAX;
-        let copied = tokio::time::timeout(limit, copy.partition(part, &mut report));
-        copied
-            .await
-            .unwrap_or(Err(CopyError::Target(BackupError::Deadline { limit })))?;
+        copy.partition(part, &mut report).await?;
     }
     copy.complete(&parts).await?;
     let manifests: Vec<_> = parts.into_iter().map(|part| part.manifest).collect();
@@ -218,6 +216,7 @@ struct Copy<'a> {
     backup: BackupId,
     progress: &'a dyn Progress,
     options: &'a CopyOptions,
+    begun: Instant,
 }
 
 impl Copy<'_> {
@@ -360,8 +359,27 @@ impl Copy<'_> {
         })
     }
 
-    /// Copies one partition: its chunks, then its manifest.
+    /// Copies one partition. The collector spares an upload only until its deadline, so a long
+    /// copy starts again well before that, with the chunks that it has stored.
     async fn partition(&self, part: &Part, report: &mut CopyReport) -> Result<(), CopyError> {
+        let (limit, mut missing) = (UPLOAD_DEADLINE_MAX / 2, None);
+        loop {
+            let before = missing.unwrap_or(part.needed.len());
+            match tokio::time::timeout(limit, self.attempt(part, &mut missing, report)).await {
+                Ok(result) => return result,
+                Err(_) if missing.is_some_and(|it| it < before) => {}
+                Err(_) => return Err(CopyError::Target(BackupError::Deadline { limit })),
+            }
+        }
+    }
+
+    /// Copies a partition's chunks, then its manifest. `left` counts the missing chunks.
+    async fn attempt(
+        &self,
+        part: &Part,
+        left: &mut Option<usize>,
+        report: &mut CopyReport,
+    ) -> Result<(), CopyError> {
         let Part {
             manifest, needed, ..
         } = part;
@@ -373,18 +391,19 @@ impl Copy<'_> {
         }
         let retry = &self.options.retry;
         let limit = u64::try_from(UPLOAD_DEADLINE_MAX.as_millis()).unwrap_or(u64::MAX);
+        let now_ms = self.options.now_ms + self.begun.elapsed().as_millis() as u64;
         let started = Started {
             identity: manifest.identity.clone(),
             started_at_ms: self.options.now_ms,
-            deadline_ms: self.options.now_ms.saturating_add(limit),
-            updated_at_ms: None,
+            deadline_ms: now_ms.saturating_add(limit),
+            updated_at_ms: Some(now_ms),
             processed_bytes: None,
         };
         // The order matters: first the start, then the marks, then the chunks.
         let marked = mark_started(self.to.as_ref(), &started, retry).await;
         marked.map_err(CopyError::target)?;
         self.pardon(needed).await?;
-        self.chunks(partition, needed, report).await?;
+        self.chunks(partition, needed, left, report).await?;
         self.publish(part).await
     }
 
@@ -464,6 +483,7 @@ impl Copy<'_> {
         &self,
         partition: PartitionId,
         needed: &Needed,
+        left: &mut Option<usize>,
         report: &mut CopyReport,
     ) -> Result<(), CopyError> {
         let list = |store: &BlobRef| {
@@ -475,7 +495,7 @@ impl Copy<'_> {
         };
         // An object that was stored again may have another length than the manifest says.
         let ours = list(self.from).await.map_err(CopyError::source)?;
-        for listing in 0..LISTINGS_MAX {
+        for _ in 0..LISTINGS_MAX {
             let theirs = list(self.to).await.map_err(CopyError::target)?;
             let size = |names: &Names, name: &ChunkName| names.get(name).map(|one| one.size);
             let missing = needed.iter().filter(|(name, _)| {
@@ -483,7 +503,7 @@ impl Copy<'_> {
                 there.is_none() || there != size(&ours, name)
             });
             let missing: Vec<&StoredObject> = missing.map(|(_, object)| object).collect();
-            if listing == 0 {
+            if left.replace(missing.len()).is_none() {
                 let there = (needed.len() - missing.len()) as u64;
                 self.progress.advance(partition, there, 0);
                 report.there += there;
@@ -496,6 +516,7 @@ impl Copy<'_> {
             while let Some(bytes) = copies.try_next().await? {
                 self.progress.advance(partition, 1, bytes);
                 report.copied += 1;
+                *left = left.map(|it| it - 1);
                 report.bytes_copied += bytes;
             }
         }

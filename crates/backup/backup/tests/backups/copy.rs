@@ -6,7 +6,7 @@ use std::time::Duration;
 use skep_backup::history::export_positions::{ExportPositions, Published};
 use skep_backup::history::{Cause, HEARTBEAT_PATH, Timeline, export_gaps};
 use skep_backup::*;
-use skep_blob::testkit::{Fault, FaultyBlobStore, Plan, RecordingBlobStore};
+use skep_blob::testkit::{Fault, FaultyBlobStore, Op, Plan, RecordingBlobStore};
 use skep_blob::{BlobErrorKind, BlobRef, MemoryBlobStore};
 
 use crate::history::begin;
@@ -237,4 +237,43 @@ async fn export_positions_of_version_1_are_raised_in_the_copy() {
     let other = ExportPositions::new("file", PartitionId(10));
     other.write(&*to, 1, &Published::default()).await.unwrap();
     assert_eq!(positions.timelines(&*to).await.unwrap(), [0xab]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_copy_times_out_only_without_progress() {
+    let from: BlobRef = Arc::new(MemoryBlobStore::new());
+    let parts = [content(pairs(1, 1_500)), content(pairs(2, 10))];
+    back_up(&from, 1, &parts).await.unwrap();
+    let memory = Arc::new(MemoryBlobStore::new());
+    let store: BlobRef = memory.clone();
+    let slow = |time| -> BlobRef {
+        Arc::new(FaultyBlobStore::new(
+            store.clone(),
+            Plan::Every(Op::Put, Fault::Slow(time)),
+        ))
+    };
+    let stalled = copy(&from, &slow(2 * HOUR), 1).await.unwrap_err();
+    assert!(
+        matches!(stalled, CopyError::Target(BackupError::Deadline { .. })),
+        "{stalled}"
+    );
+
+    let (to, mut hours) = (slow(HOUR * 5 / 4), 0);
+    let mut copying = Box::pin(copy(&from, &to, 1));
+    let report = loop {
+        if let Ok(report) = tokio::time::timeout(HOUR, &mut copying).await {
+            break report.unwrap();
+        }
+        hours += 1;
+        memory.advance(HOUR);
+        let options = CollectOptions {
+            holder: hours.to_string(),
+            grace: 8 * HOUR,
+            retry: RetryPolicy::never(),
+            cancel: Cancel::new(),
+        };
+        assert_eq!(collect(&*store, &options).await.unwrap().condemned, 0);
+    };
+    assert!(hours > 18 && report.there == 0, "{hours} h, {report:?}");
+    has_all(&store, 1, &parts).await;
 }
