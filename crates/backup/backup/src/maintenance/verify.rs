@@ -73,6 +73,8 @@ pub struct VerifyReport {
     pub bytes_read: u64,
     /// All damage, ordered by partition and chunk.
     pub damages: Vec<Damage>,
+    /// Whether a partition has no index in the backup.
+    pub index_omitted: bool,
 }
 
 impl VerifyReport {
@@ -115,6 +117,7 @@ pub async fn verify_backup(
     for manifest in &partitions {
         reads.verify(manifest, &mut report).await?;
         report.partitions += 1;
+        report.index_omitted |= manifest.index.is_none();
     }
     Ok(report)
 }

@@ -9,6 +9,9 @@ use crate::failure::Failure;
 use crate::table::{shown, table, to_json};
 use crate::text::line;
 
+/// Follows the result of a backup without history.
+pub const INDEX_OMITTED: &str = "It lacks an index, so a restore would lose ended instances.\n";
+
 /// One backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -138,7 +141,7 @@ impl Report {
     /// A line if the backup lacks history, or else nothing.
     pub fn omission(&self) -> &'static str {
         match self.details.iter().any(|it| it.index_omitted) {
-            true => "It lacks an index, so a restore would lose ended instances.\n",
+            true => INDEX_OMITTED,
             false => "",
         }
     }

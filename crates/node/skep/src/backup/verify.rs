@@ -15,6 +15,7 @@ use skep_backup::{
 use skep_system::clock::now_ms;
 
 use crate::backup::api::Api;
+use crate::backup::report::INDEX_OMITTED;
 use crate::backup::store::Store;
 use crate::backup::{Backend, wait};
 use crate::failure::{Code, Failure};
@@ -121,6 +122,9 @@ impl Verification {
         outcome.archived_until =
             until_ms.and_then(|ms| jiff::Timestamp::from_millisecond(ms.cast_signed()).ok());
         output::print(format_args!("{}", self.text(&outcome)))?;
+        if outcome.report.index_omitted && !self.json {
+            eprint!("{INDEX_OMITTED}");
+        }
         match outcome.left.is_empty() {
             true => archive.map(drop),
             false => Err(self.failure(&outcome, asks)),
@@ -252,6 +256,9 @@ impl Verification {
             body["archiveSound"] = (!outcome.archive_failed).into();
             body["archiveVerifiedUntil"] =
                 outcome.archived_until.map(|time| time.to_string()).into();
+        }
+        if report.index_omitted {
+            body["indexOmitted"] = true.into();
         }
         if self.repair {
             body["mended"] = mended.collect();
