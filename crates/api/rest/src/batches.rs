@@ -5,9 +5,8 @@ mod checks;
 mod scope;
 
 use serde_json::{Value, json};
-use skep_dispatch::dependents::{Unknown, dependents};
-use skep_gateway::commands::batches;
-use skep_gateway::failure::Failure;
+use skep_dispatch::dependents::{Portions, Unknown, dependents};
+use skep_gateway::commands::{Terms, batches};
 use skep_gateway::rest::asked::Asked;
 use skep_gateway::rest::dry_runs::{DRY_RUN, is_wanted};
 use skep_gateway::rest::instances::{Mapping, Reference};
@@ -18,10 +17,7 @@ use skep_gateway::rest::shape::{Document, Key, answers, requests};
 use skep_protocol::values::{
     BatchOperationCreation, BatchOperationType, Dependents, HistoryDeletion, MappingInstruction,
 };
-use skep_protocol::{
-    BatchOperationLifecycleManagementIntent, Feature, HistoryDeletionIntent, PartitionId,
-    Rejection, Tenant,
-};
+use skep_protocol::{BatchOperationLifecycleManagementIntent, Feature, PartitionId, Tenant};
 use skep_query::{Condition, Entity, Search, SearchRequest};
 
 pub use self::body::Filtered;
@@ -322,34 +318,33 @@ async fn delete(asked: Asked, sent: Reference, entity: Entity) -> Result<(), Pro
                 is_running,
                 ..Dependents::default()
             }),
-            false => dependents_of(&asked, partition, key).await?,
+            false => dependents_of(&asked, &terms, partition, key).await?,
         };
         deletion.dependents = found.map(Box::new);
     }
     Ok(batches::delete_history(&asked.gateway, deletion, terms).await?)
 }
 
+/// The dependents for an instance's command. If they do not fit, they are deleted here.
 async fn dependents_of(
     asked: &Asked,
+    terms: &Terms,
     partition: PartitionId,
     key: i64,
 ) -> Result<Option<Dependents>, Problem> {
     let indexes = &asked.indexes().of_tenants().with_all_history();
-    match dependents(&[key], |question| async move {
-        indexes.ask(partition, &question).await
-    })
-    .await
-    {
-        Ok(mut found) => Ok(found.remove(&key)),
-        Err(Unknown::Query(problem)) => Err(problem),
-        Err(Unknown::OtherAnswer) => Err(other_answer()),
-        Err(Unknown::TooMany) => Err(Failure::Rejected {
-            intent: HistoryDeletionIntent::Delete.into(),
-            rejection: Rejection::invalid_state(format!(
-                "Expected to delete process instance with key '{key}' from history, but {}",
-                Unknown::<&str>::TooMany
-            )),
-        }
-        .into()),
+    let ask = |question| async move { indexes.ask(partition, &question).await };
+    let problem = |unknown| match unknown {
+        Unknown::Query(problem) => problem,
+        Unknown::OtherAnswer | Unknown::TooMany => other_answer(),
+    };
+    match dependents(&[key], ask).await {
+        Err(Unknown::TooMany) => {}
+        found => return Ok(found.map_err(problem)?.remove(&key)),
     }
+    let mut portions = Portions::of(key);
+    while let Some(portion) = portions.next(&ask).await.map_err(problem)? {
+        batches::delete_history(&asked.gateway, portion, terms.clone()).await?;
+    }
+    Ok(None)
 }

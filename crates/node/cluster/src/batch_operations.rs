@@ -11,7 +11,7 @@ mod items;
 use std::sync::Arc;
 use std::time::Duration;
 
-use skep_dispatch::dependents::{Unknown, dependents};
+use skep_dispatch::dependents::{Portions, Unknown, dependents};
 use skep_dispatch::{BrokerError, QueryError};
 use skep_engine::tables::batch_operations::{Uncollected, uncollected};
 use skep_protocol::values::{
@@ -19,8 +19,8 @@ use skep_protocol::values::{
     BatchOperationType,
 };
 use skep_protocol::{
-    BatchOperationChunkIntent, BatchOperationPartitionLifecycleIntent, Command, Feature, Key,
-    PartitionId, ResponseResult,
+    BatchOperationChunkIntent, BatchOperationPartitionLifecycleIntent, Command, Feature,
+    HistoryDeletionIntent, Key, PartitionId, ResponseResult, Tenant,
 };
 use skep_query::{Answer, Found, Question, Search};
 use skep_system::shutdown::{requested, unless};
@@ -107,7 +107,7 @@ async fn collect(partition: &impl Collecting, operation: &Uncollected) -> Over {
         Ok(search) => search,
         Err(reason) => return give_up(partition, operation.operation, reason).await,
     };
-    let mut attempts = 0;
+    let (mut attempts, page_items) = (0, search.limit);
     loop {
         let (found, items) = match page(partition, operation, &search).await {
             Ok(Some(page)) => page,
@@ -128,6 +128,7 @@ async fn collect(partition: &impl Collecting, operation: &Uncollected) -> Over {
         };
         let is_last = !found.is_cut && (found.items.len() as u64) < search.limit;
         search.after = found.items.last().map(|last| last.place.clone());
+        search.limit = page_items.min(search.limit + search.limit.div_ceil(4));
         if let Err(over) = give(partition, operation.operation, items, is_last).await {
             return over;
         }
@@ -137,7 +138,7 @@ async fn collect(partition: &impl Collecting, operation: &Uncollected) -> Over {
     }
 }
 
-/// The next rows, and their items; `None` for a deletion while history is being restored.
+/// The next rows, and their items; `None` for a deletion that cannot proceed at present.
 async fn page(
     partition: &impl Collecting,
     operation: &Uncollected,
@@ -176,12 +177,51 @@ async fn page(
         && partition.cascades().await
     {
         let keys = Vec::from_iter(items.iter().map(|it| it.item_key));
-        let mut all = dependents(&keys, ask).await?;
+        let mut all = match (dependents(&keys, ask).await, &items[..]) {
+            (Err(Unknown::TooMany), [item]) => {
+                let is_done = delete_dependents(partition, operation, item, &ask).await?;
+                return Ok(is_done.then_some((found, items)));
+            }
+            (all, _) => all?,
+        };
         for item in &mut items {
             item.dependents = all.remove(&item.item_key).map(Box::new);
         }
     }
     Ok(Some((found, items)))
+}
+
+/// Deletes dependents that do not fit into their item. Returns whether the item may follow.
+async fn delete_dependents<F: Future<Output = Result<Answer, QueryError>>>(
+    partition: &impl Collecting,
+    operation: &Uncollected,
+    item: &BatchOperationItem,
+    ask: &impl Fn(Question) -> F,
+) -> Result<bool, Unknown<QueryError>> {
+    let permitted = &operation.creation.permitted_ids;
+    if !permitted.is_empty() && !permitted.contains(&item.resource_id) {
+        // The engine refuses the item.
+        return Ok(true);
+    }
+    let mut portions = Portions::of(item.item_key);
+    while let Some(portion) = portions.next(ask).await? {
+        let command = Command {
+            tenant: Tenant::from_stored(&item.tenant),
+            ..Command::new(
+                Key(portion.resource_key),
+                HistoryDeletionIntent::Delete,
+                portion,
+            )
+        };
+        let waiting = partition.uncollected().await;
+        let is_active = waiting
+            .iter()
+            .any(|it| it.operation == operation.operation && !it.is_suspended);
+        if !is_active || insist(partition, command).await.is_err() {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 async fn give(

@@ -311,12 +311,20 @@ pub struct Dependents {
     /// Whether the index had not seen its end, so that there may be more.
     #[prost(bool, tag = "3")]
     pub is_running: bool,
+    /// Whether only `messages` are deleted, ahead of an instance with too many for one command.
+    #[prost(bool, tag = "4")]
+    pub only_messages: bool,
 }
 
 impl HistoryDeletion {
     /// The called instances that are deleted too.
     pub fn called(&self) -> &[i64] {
         self.dependents.as_ref().map_or(&[], |it| &it.instances)
+    }
+
+    /// Whether the instance itself stays.
+    pub fn only_messages(&self) -> bool {
+        self.dependents.as_ref().is_some_and(|it| it.only_messages)
     }
 
     /// The messages that are deleted too.

@@ -27,7 +27,9 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         p.reject(command, Rejection::invalid_state(reason));
         return Ok(());
     }
-    p.event(key, HistoryDeletionIntent::Deleted, value.clone());
+    if !value.only_messages() {
+        p.event(key, HistoryDeletionIntent::Deleted, value.clone());
+    }
     let response = HistoryDeletion {
         dependents: None,
         ..*value
@@ -51,7 +53,10 @@ fn forward_messages(p: &mut Processing, deletion: &HistoryDeletion) -> Result<()
             && let Some(theirs) = by_partition.remove(&i64::from(target.0))
         {
             let value = HistoryDeletion {
-                dependents: Some(Box::new(theirs)),
+                dependents: Some(Box::new(Dependents {
+                    only_messages: deletion.only_messages(),
+                    ..theirs
+                })),
                 ..*deletion
             };
             channel::send(

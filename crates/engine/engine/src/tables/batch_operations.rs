@@ -109,6 +109,8 @@ pub struct Uncollected {
     pub creation: BatchOperationCreation,
     /// The last item collected; 0 before the first.
     pub after: Key,
+    /// Whether it may change nothing at present.
+    pub is_suspended: bool,
 }
 
 /// The batch operations for which this partition still has to collect items, oldest first, up to
@@ -125,16 +127,17 @@ pub fn uncollected(state: &dyn Read, limit: usize) -> Result<Vec<Uncollected>, S
         }
         let part: Part = decode(key, value)?;
         if part.phase() == Phase::Collecting {
-            found.push((Key(KeyReader::new(key).i64()), Key(part.last_collected)));
+            found.push((Key(KeyReader::new(key).i64()), part));
         }
         Ok(Visit::Next)
     })?;
-    let with_creation = found.into_iter().filter_map(|(operation, after)| {
+    let with_creation = found.into_iter().filter_map(|(operation, part)| {
         let creation = get(state, operation).transpose()?;
         Some(creation.map(|creation| Uncollected {
             operation,
             creation,
-            after,
+            after: Key(part.last_collected),
+            is_suspended: part.is_suspended,
         }))
     });
     with_creation.collect()

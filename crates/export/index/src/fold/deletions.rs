@@ -30,7 +30,9 @@ pub(super) fn event(fold: &mut Fold, value: &HistoryDeletion) -> Result<()> {
 
 /// Folds a command. That of another partition names messages of an instance which it has deleted.
 pub(super) fn command(fold: &mut Fold, value: &HistoryDeletion) {
-    if Key(value.resource_key).partition() != i64::from(fold.exported.partition.0)
+    if value.only_messages() {
+        delete_messages(fold, value);
+    } else if Key(value.resource_key).partition() != i64::from(fold.exported.partition.0)
         && !value.messages().is_empty()
     {
         delete_instance(fold, value);
@@ -40,6 +42,10 @@ pub(super) fn command(fold: &mut Fold, value: &HistoryDeletion) {
 fn delete_instance(fold: &mut Fold, value: &HistoryDeletion) {
     fold.tombstone(Some((Column::ProcessInstanceKey, value.resource_key)));
     fold.rows.forget_instance(value.resource_key);
+    delete_messages(fold, value);
+}
+
+fn delete_messages(fold: &mut Fold, value: &HistoryDeletion) {
     for message in value.messages() {
         fold.rows.erase(Entity::Message, *message);
     }

@@ -70,6 +70,7 @@ fn operation(kind: BatchOperationType) -> Uncollected {
             ..Default::default()
         },
         after: Key(5),
+        is_suspended: false,
     }
 }
 
@@ -230,4 +231,44 @@ async fn only_deletions_wait_for_restored_history() {
     partition.answers.borrow_mut().push_back(incomplete);
     collect_all(&partition).await;
     assert_eq!(given(&partition), [(6, 2, true)]);
+}
+
+#[tokio::test]
+async fn only_an_active_and_permitted_operation_deletes_dependents_ahead() {
+    let item = BatchOperationItem {
+        item_key: 6,
+        resource_id: "order".to_owned(),
+        ..Default::default()
+    };
+    let ask = |question| async move {
+        let mut found = Found::default();
+        if matches!(question, Question::Search(it) if it.entity != "process-instances") {
+            found.items.push(Item {
+                place: vec![Value::Number(6), Value::Number(7)],
+                json: String::new(),
+            });
+        }
+        Ok(Answer::Found(found))
+    };
+    // Without a state, it was cancelled.
+    for (is_suspended, permitted, expected) in [
+        (Some(false), "order", (true, 1)),
+        (Some(false), "refund", (true, 0)),
+        (Some(true), "order", (false, 0)),
+        (None, "order", (false, 0)),
+    ] {
+        let partition = Scripted::default();
+        let mut deletion = operation(BatchOperationType::DeleteProcessInstance);
+        deletion.creation.permitted_ids.push(permitted.to_owned());
+        let state = is_suspended.map(|is_suspended| Uncollected {
+            is_suspended,
+            ..deletion.clone()
+        });
+        partition.waiting.borrow_mut().extend(state);
+        let follows = delete_dependents(&partition, &deletion, &item, &ask).await;
+        assert_eq!(
+            (follows.unwrap(), partition.commands.borrow().len()),
+            expected
+        );
+    }
 }

@@ -44,6 +44,15 @@ fn expect(port: u16, count: usize) {
     }
 }
 
+fn correlate(port: u16, customer: &str, depth: u8) {
+    let message = json!({"name": "m", "correlationKey": format!("{customer}{depth}")}).to_string();
+    eventually(|| {
+        let (status, answer) =
+            crate::common::request(port, "POST", "/v2/messages/correlation", &message);
+        (status == 200).then_some(()).ok_or(answer)
+    });
+}
+
 fn files_with(cluster: &Cluster, customers: &[String]) -> Vec<std::path::PathBuf> {
     let mut files = Vec::from_iter(cluster.places.iter().flat_map(|it| files_below(&it.data())));
     files.retain(|path| {
@@ -77,13 +86,7 @@ fn deletion_includes_called_instances_and_messages_and_leaves_no_bytes() {
     }
     let brokers = cluster.start();
     for (customer, depth) in customers.iter().flat_map(|it| [(it, 2), (it, 1), (it, 0)]) {
-        let message =
-            json!({"name": "m", "correlationKey": format!("{customer}{depth}")}).to_string();
-        eventually(|| {
-            let (status, answer) =
-                crate::common::request(port, "POST", "/v2/messages/correlation", &message);
-            (status == 200).then_some(()).ok_or(answer)
-        });
+        correlate(port, customer, depth);
     }
     found(port, "process-instances", &json!({"state": "COMPLETED"}), 9);
     let delete = |key: &str| {
@@ -131,5 +134,47 @@ fn deletion_includes_called_instances_and_messages_and_leaves_no_bytes() {
             .ok_or_else(|| format!("{left:?}"))
     });
     assert!(!files_with(&cluster, &customers[2..]).is_empty());
+    expect(port, 3);
+}
+
+/// Calls `calls` empty instances, and then `p`.
+const WIDE: &str = r#"<process id="empty" isExecutable="true"><startEvent id="e"/></process>
+<process id="wide" isExecutable="true"><startEvent id="w"/><callActivity id="each">
+<extensionElements><z:calledElement processId="empty" propagateAllParentVariables="false"/></extensionElements><multiInstanceLoopCharacteristics>
+<extensionElements><z:loopCharacteristics inputCollection="=for i in 1..calls return 0"/></extensionElements></multiInstanceLoopCharacteristics></callActivity>
+<callActivity id="deep"><extensionElements><z:calledElement processId="p"/></extensionElements></callActivity>
+<sequenceFlow id="w1" sourceRef="w" targetRef="each"/><sequenceFlow id="w2" sourceRef="each" targetRef="deep"/></process></definitions>"#;
+
+#[test]
+fn deletion_includes_more_than_10_000_dependents() {
+    let mut cluster = Cluster::new(1, 3, 1);
+    let port = cluster.places[0].serve_rest();
+    let _brokers = cluster.start();
+    let model = tempfile::Builder::new().suffix(".bpmn").tempfile().unwrap();
+    std::fs::write(&model, MODEL.replace("</definitions>", WIDE)).unwrap();
+    cluster.places[0].insist(&["deploy", model.path().to_str().unwrap()]);
+    let keys = [("wide", "a"), ("wide", "b"), ("p", "c")].map(|(process, customer)| {
+        let variables = json!({"customer": customer, "depth": 0, "calls": 10_000});
+        let start = json!({"processDefinitionId": process, "variables": variables});
+        let key = post(port, "process-instances", &start)["processInstanceKey"].clone();
+        for depth in [2, 1, 0] {
+            correlate(port, customer, depth);
+        }
+        let ended = json!({"processInstanceKey": key, "state": "COMPLETED"});
+        found(port, "process-instances", &ended, 1);
+        key.as_str().unwrap().to_owned()
+    });
+    found(port, "messages", &json!({}), 9);
+    post(
+        port,
+        &format!("process-instances/{}/deletion", keys[0]),
+        &json!({}),
+    );
+    found(port, "messages", &json!({}), 6);
+    post(
+        port,
+        "process-instances/deletion",
+        &json!({"filter": {"processInstanceKey": keys[1]}}),
+    );
     expect(port, 3);
 }
