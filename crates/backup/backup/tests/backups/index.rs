@@ -204,9 +204,7 @@ async fn a_backup_goes_without_an_index_that_the_store_has_lost() {
     let second = back_up_index(&store, &with_index(2, 1, files)).await;
     assert_eq!(second.manifest.index, None);
     assert!(second.index_failure.is_some());
-    let report = verify(&store, 2).await.unwrap();
-    assert!(report.is_sound() && report.index_omitted);
-    assert!(!verify(&store, 1).await.unwrap().index_omitted);
+    assert!(verify(&store, 2).await.unwrap().is_sound());
 }
 
 #[tokio::test]

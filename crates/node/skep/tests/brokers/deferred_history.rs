@@ -151,6 +151,14 @@ fn damaged_segment_is_reported_until_it_is_repaired_or_discarded() {
 
     std::fs::write(&largest, intact).unwrap();
     broker.line(RESTORED);
+    for (backup, is_omitted) in [("1", false), ("2", true)] {
+        let verified = place.skep(&["backup", "verify", backup, "--json"]);
+        assert_eq!(
+            verified.contains(r#""indexOmitted":true"#),
+            is_omitted,
+            "{verified}"
+        );
+    }
     assert!(everything(port) == expected);
 
     broker.kill();
