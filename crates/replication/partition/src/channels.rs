@@ -18,7 +18,7 @@ use crate::replica::Replica;
 use crate::{Consensus, Effects, ReplicaError};
 
 /// Commands are numbered from 1, so this only carries the state of the channel.
-const EMPTY: EnvelopeBody = EnvelopeBody::Acknowledgement { number: 0 };
+pub(crate) const EMPTY: EnvelopeBody = EnvelopeBody::Acknowledgement { number: 0 };
 
 /// The progress of the comparison.
 #[derive(Debug, Default)]

@@ -7,6 +7,8 @@
 //! - Every envelope carries a cut that is not lower than the sender's latest applied one. A receiver
 //!   begins a batch with that cut before it takes the envelope.
 //! - What comes from a partition that makes no cuts is taken after a cut that is marked as the last.
+//! - A cut is announced before it commits. Otherwise, with a late commit, the others would make it
+//!   after later work, which a restore to its time would then include.
 //! - Ids come from the node's clock: a client that sets the partition's clock does not change them.
 
 use std::time::Duration;
@@ -18,6 +20,7 @@ use skep_engine::tables::prefix;
 use skep_protocol::{CUT_KEY, CheckpointId, Cut, CutId, Envelope, EnvelopeBody, PartitionId};
 use skep_state::{Layer, Op, Read as _, StateError};
 
+use crate::channels::EMPTY;
 use crate::limits::{CUT_REPEAT_MS, CUT_REPEAT_MS_MAX};
 use crate::replica::{Queued, Replica};
 use crate::{Consensus, Effects, Event, ReplicaError};
@@ -103,10 +106,7 @@ impl Cuts {
             self.told = None;
         } else {
             self.latest = CutId(self.latest.0.saturating_add(1).max(now)).max(self.requested);
-            self.told = Some(Told {
-                again_at: now + CUT_REPEAT_MS,
-                pause: CUT_REPEAT_MS,
-            });
+            self.tell(now);
         }
         self.is_last = is_last;
         self.is_next = false;
@@ -131,13 +131,21 @@ impl Cuts {
         self.is_next |= checkpoint != CheckpointId::NONE;
     }
 
-    /// Whether it is time to tell the others again.
-    fn tells_again(&mut self, now: i64) -> bool {
+    /// Announces the latest cut from now on.
+    fn tell(&mut self, now: i64) {
+        self.told = Some(Told {
+            again_at: now,
+            pause: CUT_REPEAT_MS,
+        });
+    }
+
+    /// Whether it is time to tell the others.
+    fn tells(&mut self, now: i64) -> bool {
         let Some(told) = self.told.as_mut().filter(|told| told.again_at <= now) else {
             return false;
         };
-        told.pause = (2 * told.pause).min(CUT_REPEAT_MS_MAX);
         told.again_at = now + told.pause;
+        told.pause = (2 * told.pause).min(CUT_REPEAT_MS_MAX);
         true
     }
 }
@@ -187,27 +195,34 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         !is_only_cut
     }
 
-    /// Begins the current batch with a cut, if it needs one. Returns the partitions to tell.
-    pub(crate) fn begin_with_cut(&mut self) -> Vec<(PartitionId, u64)> {
+    /// Answers the announcement of an earlier cut. The maker of the latest one may have lost it with
+    /// its leadership, and its successor's clock may be behind.
+    pub(crate) fn correct_cut(&mut self, envelope: &Envelope) -> Result<(), ReplicaError> {
+        let is_earlier = CutId::NONE < envelope.cut && envelope.cut < self.cuts.latest;
+        let is_other = envelope.source != self.config.partition;
+        if is_earlier && is_other && envelope.body == EMPTY && self.is_leading() {
+            self.send(envelope.source, self.applied_checkpoint()?, EMPTY)?;
+        }
+        Ok(())
+    }
+
+    /// Begins the current batch with a cut, if it needs one.
+    pub(crate) fn begin_with_cut(&mut self) {
         #[cfg(feature = "testkit")]
         if self.testkit.faults.cut_after_envelope
             && !self.queue.is_empty()
             && !self.cuts.is_next
             && !self.needs_cut_next()
         {
-            return Vec::new();
+            return;
         }
         let is_last = self.is_uncut_next();
         let Some(cut) = self.cuts.next(self.now, is_last) else {
-            return Vec::new();
+            return;
         };
         let mut write = Layer::default();
         write.write(Bytes::from_static(&CUT_KEY), Op::Put(cut.encode()));
         self.overlay.absorb(write);
-        match self.cuts.told {
-            Some(_) => self.others().map(|target| (target, 0)).collect(),
-            None => Vec::new(),
-        }
     }
 
     /// Whether the next envelope in the queue comes from a partition that makes no cuts. Nobody
@@ -239,18 +254,14 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             .filter(move |partition| *partition != own)
     }
 
-    /// Tells all partitions the latest cut again, if it is time.
-    pub(crate) fn tell_cut_again(&mut self) -> Result<(), ReplicaError> {
-        if !self.cuts.tells_again(self.now) {
+    /// Tells all partitions the latest cut, if it is time.
+    pub(crate) fn tell_cut(&mut self) -> Result<(), ReplicaError> {
+        if !self.cuts.tells(self.now) {
             return Ok(());
         }
         let latest = self.applied_checkpoint()?;
-        for target in self.others() {
-            let body = EnvelopeBody::Acknowledgement { number: 0 };
-            let envelope = self.envelope(latest, body);
-            self.effects.send(target, envelope);
-        }
-        Ok(())
+        self.others()
+            .try_for_each(|target| self.send(target, latest, EMPTY))
     }
 
     /// An envelope of this partition.

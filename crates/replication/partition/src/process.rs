@@ -250,7 +250,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let leading = self.leading();
         let sequence = leading.sequence.next();
         let first_position = leading.position.next();
-        let mut building = Building {
+        let building = Building {
             time,
             first_position,
             records: 0,
@@ -278,7 +278,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             inputs: Vec::new(),
         };
         self.overlay.begin_batch();
-        building.effects.acknowledgements = self.begin_with_cut();
+        self.begin_with_cut();
         building
     }
 

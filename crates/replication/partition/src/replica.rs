@@ -279,9 +279,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         if self.is_leading() {
             self.fail_given_up();
             self.resend_overdue()?;
-            self.tell_cut_again()?;
             self.remembered.open_incidents.count_on(&self.overlay)?;
             self.process()?;
+            self.tell_cut()?;
             let incidents = self.remembered.open_incidents.known();
             self.metrics.set_open_incidents(incidents);
         } else {
@@ -335,6 +335,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     /// one.
     fn take_envelope(&mut self, envelope: skep_protocol::Envelope) -> Result<(), ReplicaError> {
         let room = self.queue.len() < ENVELOPES_WAITING_MAX;
+        self.correct_cut(&envelope)?;
         let has_work = self.hear_cut(&envelope) || self.compare_channel(&envelope)?;
         if has_work && room && !matches!(self.leadership, Leadership::Follower) {
             self.queue.push_back(Input::Envelope(envelope).into());

@@ -138,6 +138,35 @@ fn the_latest_cut_is_told_until_another_partition_has_a_higher_one() {
     assert_eq!(told(&mut place), [], "its maker tells the others");
 }
 
+fn announced(place: &mut Place) -> Vec<(u32, i64)> {
+    let sent = place.take_sent().into_iter();
+    sent.map(|(target, one)| (target.0, one.cut.0)).collect()
+}
+
+#[test]
+fn a_cut_is_announced_before_it_commits() {
+    let mut place = leader();
+    work(&mut place);
+    place.now += 1_000;
+    let proposed = place.run();
+    assert_eq!(announced(&mut place), [(2, place.now), (3, place.now)]);
+    place.commit_all(proposed);
+    place.settle();
+    assert_eq!(announced(&mut place), []);
+}
+
+#[test]
+fn a_partition_that_announces_an_earlier_cut_gets_the_latest() {
+    let mut place = leader();
+    let latest = place.now + HOUR;
+    for (cut, answer) in [(latest, None), (place.now, Some((2, latest)))] {
+        let body = EnvelopeBody::Acknowledgement { number: 0 };
+        place.handle(envelope(CutId(cut), body));
+        place.settle();
+        assert_eq!(announced(&mut place), Vec::from_iter(answer));
+    }
+}
+
 #[test]
 fn an_envelope_is_taken_after_its_senders_cut() {
     let mut place = leader();
@@ -299,7 +328,5 @@ fn requested_cut_is_made_once_and_announced() {
         place.settle();
     }
     assert_eq!(cuts(&place, log), [wanted.0]);
-    let sent = place.take_sent().into_iter();
-    let told: Vec<_> = sent.map(|(target, one)| (target.0, one.cut)).collect();
-    assert_eq!(told, [(2, wanted), (3, wanted)]);
+    assert_eq!(announced(&mut place), [(2, wanted.0), (3, wanted.0)]);
 }
