@@ -35,6 +35,7 @@ pub enum Scenario {
     DelayedStandby,
     StandbyAfterLoss,
     TwoPromotions,
+    SlowStop,
     /// The first broker of a grown cluster loses its volume, and starts before the others
     LatePeers,
     /// A cluster shrinks, starts empty, and grows onto the volumes that the former one has left
@@ -164,6 +165,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::DelayedStandby => vec![DELAYED_STANDBY, Work, Work],
         Scenario::StandbyAfterLoss => vec![Backup, standby, back, Replace([Volume::Empty; 3])],
         Scenario::TwoPromotions => vec![standby, ChangeRoles(RoleChange::PromoteBoth)],
+        Scenario::SlowStop => vec![StopWithSlowStore],
         Scenario::Costs => vec![standby],
         Scenario::Scaling
         | Scenario::Replacement

@@ -132,6 +132,13 @@ fn volumes_of_a_former_cluster_do_not_stop_its_successor() {
 }
 
 #[test]
+fn a_stop_that_cannot_confirm_its_archive_reports_no_failure() {
+    let trace = assert_passes("--scenario=slow-stop --seed=1 --verbose --log=skep=warn");
+    assert!(trace.contains("too slow to confirm"), "{trace}");
+    assert!(!trace.contains("final archiving failed"), "{trace}");
+}
+
+#[test]
 fn a_change_waits_for_the_first_record() {
     assert_passes("--scenario=first-change --seed=0 --seeds=4");
 }

@@ -38,6 +38,8 @@ pub enum Operation {
     Failover(usize),
     /// A clean stop, and a start with these settings.
     Configure(Settings),
+    /// A clean stop while each request to the store takes 1.5 s.
+    StopWithSlowStore,
     /// A rolling restart that lets the feature level rise.
     Upgrade,
     RotateKey,
@@ -125,6 +127,7 @@ impl World {
             }
             Operation::Failover(broker) => self.fail_over(broker)?,
             Operation::Configure(settings) => self.configure(settings)?,
+            Operation::StopWithSlowStore => self.stop_with_slow_store()?,
             Operation::Upgrade => self.upgrade()?,
             Operation::RotateKey => self.rotate_key()?,
             Operation::CopyOffSite => self.copy_off_site()?,

@@ -113,6 +113,20 @@ impl World {
         self.check_lag()
     }
 
+    pub fn stop_with_slow_store(&mut self) -> Check {
+        let platform = self.platform.clone();
+        let set_latency = |ms| {
+            let latency = Duration::from_millis(ms);
+            platform
+                .simulation()
+                .inspect(|it| it.bucket.set_latency(latency));
+        };
+        set_latency(1_500);
+        self.configure(self.primary.settings)?;
+        set_latency(0);
+        Ok(())
+    }
+
     /// What health calls safe must be safe.
     pub fn fail_over(&mut self, broker: usize) -> Check {
         self.await_safe_to_stop()?;
