@@ -36,6 +36,8 @@ pub struct Members {
     pub learners: BTreeSet<u64>,
     /// Whether this membership is committed and not joint.
     pub is_settled: bool,
+    /// Whether it has replaced the one with which the member formed its log.
+    pub is_changed: bool,
 }
 
 /// How far [`RaftHandle::reconfigure`] has come.
@@ -181,6 +183,7 @@ impl RaftHandle {
             voters: membership.voter_ids().collect(),
             learners: membership.non_write_voter_ids().collect(),
             is_settled: is_committed && membership.get_joint_config().len() == 1,
+            is_changed: is_changed(&latest),
         }
     }
 

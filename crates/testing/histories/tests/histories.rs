@@ -119,6 +119,13 @@ fn a_removed_broker_does_not_isolate_its_cluster() {
     }
 }
 
+/// All brokers are killed when the first step of their first change has removed a voter.
+#[test]
+fn a_membership_ahead_of_the_layout_stops_no_replica() {
+    let trace = assert_passes("--seed=330486111 --verbose");
+    assert!(trace.contains(r#"KillAll before {"operation":"PARTITION_LEAVE","brokerId":1"#));
+}
+
 #[test]
 fn an_empty_broker_waits_for_its_late_peers() {
     assert_passes("--scenario=late-peers --seed=0 --seeds=3");

@@ -174,8 +174,10 @@ impl Supervisor {
             let placed =
                 Vec::from_iter(layout.replicas_with_learner(id).into_iter().map(u64::from));
             raft.set_placement(&placed);
-            let voters = raft.members().voters;
-            if layout.version == 0 && voters != placed.iter().copied().collect() {
+            let members = raft.members();
+            // A change commits its membership before the layout has it.
+            let (voters, is_first) = (members.voters, layout.version == 0 && !members.is_changed);
+            if is_first && voters != placed.iter().copied().collect() {
                 partitions.stop_all(&format!(
                     "the cluster places partition {id} on the brokers {placed:?}, but this broker has formed it with {voters:?}. Give it the partitioning of the others, and start it with an empty data directory"
                 ));
