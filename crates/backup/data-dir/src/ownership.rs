@@ -277,7 +277,13 @@ fn look(data: &DataDir, wanted: &Owner) -> Result<Found, RestoreError> {
     Ok(Found {
         is_recorded: has_record || crate::read_layout(data.path())?.is_some(),
         owner,
-        restored: data.restored().map(|marker| marker.partition_count),
+        restored: data
+            .restored()
+            .map(|marker| match marker.partitions.is_empty() {
+                // It joins a cluster that may have grown since.
+                true => marker.partition_count.max(wanted.partitions_count),
+                false => marker.partition_count,
+            }),
         there,
         begin_empty,
     })

@@ -164,6 +164,16 @@ const PLAIN: &[&[Operation]] = &[
         RestoreInPlace(backup(1)),
         Scale(Change::ReplaceDead(2), Disturbance::None),
     ],
+    // The same on an empty volume, after the restored cluster has grown and its peers were late.
+    &[
+        RestoreInPlace(backup(1)),
+        resize(3, 2),
+        AddStandby {
+            brokers: 1,
+            delay_ms: 0,
+        },
+        Replace([Empty, Late, Late]),
+    ],
     // Removed brokers leave no record behind.
     &[
         resize(1, 0),

@@ -116,7 +116,10 @@ impl StandbyData {
         self.blocking(move |data| {
             // An interrupted seal may have left it.
             KeptIdentity::remove(&data.places.data)?;
-            data.fit_timeline(&timeline, spread, is_scalable)?;
+            // The cluster may have grown since its timeline began.
+            let present = is_scalable.then(|| data.config.partitions_count());
+            let count = present.unwrap_or(0).max(marker.partition_count);
+            data.fit_timeline((timeline.number, count), spread, is_scalable)?;
             data.record_seal(&timeline, marker)
         })
         .await
@@ -133,14 +136,13 @@ impl StandbyData {
         }
     }
 
-    /// Gives the layout the partitions with which a timeline begins, durably.
+    /// Gives the layout the partitions of the timeline with this number, durably.
     fn fit_timeline(
         &self,
-        timeline: &Timeline,
+        (number, count): (u32, u32),
         spread: u32,
         is_scalable: bool,
     ) -> Result<(), RestoreError> {
-        let (number, count) = (timeline.number, origin_of(timeline)?.partition_count);
         let present = self.config.partitions_count();
         if present > count || present < count && !is_scalable {
             let advice = match self.config.cluster.layout().version {
@@ -228,7 +230,8 @@ impl StandbyData {
         if head.stage == Stage::Adopted {
             return Err(generation.give_up("it still has the bookkeeping of a primary"));
         }
-        self.fit_timeline(timeline, head.message_partitions, self.is_scalable())?;
+        let begin = (timeline.number, origin.partition_count);
+        self.fit_timeline(begin, head.message_partitions, self.is_scalable())?;
         if generation.state().partitions.len() < self.partitions().len() {
             return Err(generation.give_up("the promotion has added partitions"));
         }
