@@ -98,6 +98,31 @@ fn rule(text: &str) -> Option<RetentionRule> {
     })
 }
 
+/// Warns of retention settings whose unit is probably not meant, since a deletion cannot be undone.
+pub(crate) fn notices(source: &Source) -> Vec<String> {
+    let key = |name: &str| format!("{KEYS}.retention.{name}");
+    let ages = elements(source, &key("minimumAge")).into_iter().flatten();
+    let rules = elements(source, &key("rules")).into_iter().flatten();
+    let ages = ages.chain(rules.filter_map(|it| Some(it.split_once('=')?.1.trim().to_owned())));
+    let mut notices = Vec::from_iter(ages.filter_map(|age| {
+        let is_count = |text: &str| text.parse::<u64>().is_ok_and(|it| it > 0);
+        let unit = match age.strip_suffix('M') {
+            Some(count) => is_count(count).then_some("minutes"),
+            None => is_count(&age).then_some("milliseconds"),
+        }?;
+        Some(format!(
+            "the retention period '{age}' in {KEYS}.retention is read as {unit}, after which history is deleted; write days as 30d"
+        ))
+    }));
+    let size = key("maximumSize");
+    if let Ok(bytes @ ..1_000_000) = source.bytes(&size) {
+        notices.push(format!(
+            "{size} is {bytes} bytes, so no history is kept; write it as 50GB, or leave it out to use the free disk space"
+        ));
+    }
+    notices
+}
+
 /// Refuses exporters that replicate the index, which is disabled.
 pub(crate) fn check_not_needed(exporters: &[crate::ExporterConfig]) -> Result<(), ConfigError> {
     let mut all = exporters.iter();

@@ -1,10 +1,15 @@
 //! Collects the warnings that a node logs at its start.
 
-use crate::{Source, exporters};
+use crate::{Source, exporters, index};
 
 impl Source {
-    /// Warnings for the operator about ignored settings, each with a suggestion.
+    /// Warnings for the operator about ignored or doubtful settings, each with a suggestion.
     pub fn warnings(&self) -> Vec<String> {
-        [self.unread_warnings(), exporters::notices(self)].concat()
+        [
+            self.unread_warnings(),
+            exporters::notices(self),
+            index::notices(self),
+        ]
+        .concat()
     }
 }
