@@ -46,19 +46,30 @@ impl GivenIndex<'_> {
         let partition = self.manifest.identity.partition;
         let backup = self.manifest.identity.backup_id;
         let directory = given_index(staging, partition.0);
-        let restored = match self.stored {
+        let mut restored = match self.stored {
             Some(stored) if self.defers_history => {
                 self.fill_recent(stored, &directory, store, options).await
             }
             Some(stored) => restore_index(store, partition, stored, &directory, options).await,
             None => std::fs::create_dir_all(&directory).map_err(|error| failed(partition, &error)),
         };
+        let mut note = None;
+        if let (Err(RestoreError::ChunkDamaged { path, kind, .. }), Some(stored), false) =
+            (&restored, self.stored, self.defers_history)
+        {
+            // The running broker restores segments one by one, so the damage costs only its own.
+            note = Some(format!(
+                "partition {partition}: {path} is {kind}. The state is complete. The broker restores the history while it runs, and reports the damaged part as HISTORY_MISSING until you run 'skep backup verify {backup} --repair'"
+            ));
+            given::remove(&directory).map_err(|error| failed(partition, &error))?;
+            restored = self.fill_recent(stored, &directory, store, options).await;
+        }
         let completed = match restored {
             Ok(()) => self.complete(directory.clone()).await,
             Err(error) => Err(error),
         };
         let reason = match completed {
-            Ok(()) => return Ok(None),
+            Ok(()) => return Ok(note),
             Err(RestoreError::Cancelled) => return Err(RestoreError::Cancelled),
             Err(RestoreError::ChunkDamaged { path, kind, .. }) => format!("{path} is {kind}"),
             Err(

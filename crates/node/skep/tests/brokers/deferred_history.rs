@@ -176,6 +176,26 @@ fn damaged_segment_is_reported_until_it_is_repaired_or_discarded() {
 }
 
 #[test]
+fn damaged_segment_costs_a_whole_restore_only_its_own_history() {
+    let (place, port, broker) = with_history();
+    let expected = everything(port);
+    broker.kill();
+    place.lose_data();
+    let chunks = backup_files(&place, "chunks").into_iter();
+    let largest = chunks
+        .max_by_key(|it| it.metadata().unwrap().len())
+        .unwrap();
+    let intact = std::fs::read(&largest).unwrap();
+    std::fs::write(&largest, "?").unwrap();
+    place.skep(&["restore", "offline", "--backupId=1"]);
+    let mut broker = place.start();
+    await_health(&place, "some history (segments left: 1)", true);
+    std::fs::write(&largest, intact).unwrap();
+    broker.line(RESTORED);
+    assert!(everything(port) == expected);
+}
+
+#[test]
 fn in_place_restore_takes_the_history_from_the_previous_data() {
     let (place, port, broker) = with_history();
     let expected = everything(port);
