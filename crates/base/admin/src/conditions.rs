@@ -108,6 +108,10 @@ kinds! {
         "Wait. Meanwhile, searches say that they are incomplete; deletions and the PostgreSQL exporter wait.";
     HistoryMissing, "HISTORY_MISSING", Warning,
         "Remove that cause, or repair the backup; deletions and the PostgreSQL exporter wait. To give up what the store has lost, restart with zeebe.broker.index.discardMissingHistory=true.";
+    HistoryTransfer, "HISTORY_TRANSFER", Notice,
+        "Keep the other replicas running, and their volumes. They answer searches meanwhile.";
+    HistoryLost, "HISTORY_LOST", Notice,
+        "If another replica lacks this condition, stop this broker and delete that partition's folder in its index directory. Otherwise only earlier backups have that history; on a standby, repair them and start it with empty volumes.";
     ArchiveBehind, "ARCHIVE_BEHIND", Warning,
         "Check the backup store's latency and bandwidth, or offer less new work.";
     ChannelBehind, "CHANNEL_BEHIND", Warning,

@@ -9,7 +9,7 @@ use skep_protocol::Position;
 use skep_query::{Answer, Entity, Question, TombstoneColumn};
 
 use crate::export::{Changes, Epochs};
-use crate::limits::SEARCHES;
+use crate::limits::{LOSS_REPORTED, SEARCHES};
 use crate::pending::{attach, depends_on_segments, discard};
 use crate::storage::Shared;
 use crate::{IndexError, Usage, search};
@@ -122,7 +122,13 @@ impl Index {
 
     /// What retention has found in its last round.
     pub fn usage(&self) -> Usage {
-        self.shared.lock().usage
+        let (settings, state) = (&self.shared.settings, self.shared.lock());
+        let reported = settings.retention.age.min(LOSS_REPORTED).as_millis() as i64;
+        let is_recent = |time: &i64| settings.clock.now_ms() - time < reported;
+        let mut usage = state.usage;
+        usage.partition = settings.partition;
+        usage.lost_until = state.coverage.lost_until.filter(is_recent);
+        usage
     }
 
     /// The position of the last deletion of history that the files know of.

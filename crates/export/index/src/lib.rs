@@ -38,7 +38,7 @@ pub use pinned::{
 };
 pub use retention::{Needs, Shortfall, Usage};
 pub use rows::{Row, Rows};
-pub use settings::{Resources, Retention, RetentionRule, Settings};
+pub use settings::{Resources, Retention, RetentionRule, Settings, Sizes};
 pub use storage::Storage;
 pub use upkeep::Upkeep;
 pub use writer::{IndexWriter, open};

@@ -41,6 +41,9 @@ pub const KEPT_STEPS: usize = 100;
 /// How long that is reported, so that somebody sees it.
 pub const TRUNCATION_REPORTED: Duration = Duration::from_hours(24);
 
+/// How long the rebuild of an index is reported, while backups may still have its history.
+pub const LOSS_REPORTED: Duration = Duration::from_hours(7 * 24);
+
 /// Rows that a search counts if counting further would take time: clients show "more than".
 pub const COUNTED: u64 = if cfg!(test) { 50 } else { 10_000 };
 

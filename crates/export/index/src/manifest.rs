@@ -25,6 +25,7 @@ const MASK_BYTES: usize = BLOCK_ROWS / 8;
 /// these names and leave them out when they write, which is when they become wrong.
 const COMPLETE_AFTER: &str = "#complete-after";
 const ESTIMATE: &str = "#estimate";
+const LOST_UNTIL: &str = "#lost-until";
 const EPOCHS: &str = "#epochs";
 const WAITS: &str = "#waits";
 const DELETIONS: &str = "#deletions";
@@ -104,6 +105,7 @@ impl Manifest {
             (ESTIMATE, self.coverage.estimate),
         ];
         coverage.extend((!self.coverage.lacks_waits).then_some((WAITS, None)));
+        coverage.extend(self.coverage.lost_until.map(|it| (LOST_UNTIL, Some(it))));
         let epochs = self.coverage.epochs.to_numbers();
         coverage.extend(epochs.into_iter().map(|number| (EPOCHS, Some(number))));
         let with_deletions = self.listed().filter(|part| part.has_deletions);
@@ -245,6 +247,8 @@ fn highest(body: &mut Bytes<'_>, notes: &mut Notes) -> Result<Vec<i64>, Broken> 
             coverage.complete_after = Some(key);
         } else if name == ESTIMATE && key != NULL {
             coverage.estimate = Some(key);
+        } else if name == LOST_UNTIL {
+            coverage.lost_until = Some(key);
         } else if name == DELETIONS {
             notes.with_deletions.push(key as u64);
         } else if name == PENDING {

@@ -1,7 +1,8 @@
 //! What can be set.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use skep_config::{BrokerConfig, IndexConfig};
@@ -35,10 +36,27 @@ pub struct Settings {
     pub resources: Option<Resources>,
     /// The number of indexes that share both. It can change while the index is open.
     pub indexes: Arc<AtomicU64>,
+    /// Their sizes.
+    pub sizes: Arc<Sizes>,
+    /// Distinguishes this index from them.
+    pub partition: u32,
     /// Says whether the time can be trusted for retention.
     pub clock: Arc<ClusterClock>,
     /// Whether the feature level allows segments.
     pub seals: Arc<AtomicBool>,
+}
+
+/// The live bytes of a broker's indexes, by partition.
+#[derive(Debug, Default)]
+pub struct Sizes(Mutex<BTreeMap<u32, u64>>);
+
+impl Sizes {
+    /// Notes the size of one, and returns its fraction of all.
+    pub fn set(&self, partition: u32, bytes: u64) -> f64 {
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.insert(partition, bytes);
+        bytes as f64 / all.values().sum::<u64>().max(1) as f64
+    }
 }
 
 /// What bounds the indexes of a broker that has no size limit.
@@ -90,6 +108,8 @@ impl Settings {
                 memory: broker.memory,
             }),
             indexes: Arc::new(AtomicU64::new(indexes as u64)),
+            sizes: Arc::default(),
+            partition: 0,
             clock: Arc::default(),
             seals: Arc::default(),
             memory_bytes: share(limits::MEMORY_BYTES),
@@ -108,6 +128,8 @@ impl Default for Settings {
             hold: Arc::default(),
             resources: None,
             indexes: Arc::default(),
+            sizes: Arc::default(),
+            partition: 0,
             clock: Arc::default(),
             seals: Arc::default(),
         }

@@ -52,6 +52,13 @@ impl IndexWriter {
         Ok(())
     }
 
+    /// Notes that the seeded state had a history, which the index lacks.
+    pub fn note_loss(&mut self) {
+        let mut state = self.storage.shared.lock();
+        state.coverage.lost_until = state.coverage.estimate;
+        state.rows.set_changed(true);
+    }
+
     /// Lets it seal history, once the feature level allows that.
     pub fn allow_segments(&self) {
         self.storage

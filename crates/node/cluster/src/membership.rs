@@ -223,7 +223,13 @@ impl Membership {
         let is_undecided = self.state().promise.is_some();
         for partition in local.partitions.iter() {
             let raft = partition.raft.get();
-            let replica = raft.map(Replica::of).unwrap_or_default();
+            let replica = Replica {
+                lacks_index: local
+                    .indexes
+                    .get()
+                    .is_some_and(|it| !it.is_open(partition.id)),
+                ..raft.map(Replica::of).unwrap_or_default()
+            };
             report.has_diverged |= raft.is_some_and(|raft| raft.has_diverged());
             report.content = report.content.max(replica.content());
             if partition.failure().is_some() || is_undecided {
@@ -326,7 +332,7 @@ impl Membership {
         Ok(self.introduction())
     }
 
-    /// Why partitions would have no quorum without this broker.
+    /// Why partitions would have no quorum or no history without this broker.
     pub fn stop_obstacles(&self) -> Vec<String> {
         quorum::stop_obstacles(
             &self.config,

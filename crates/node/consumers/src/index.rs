@@ -27,7 +27,7 @@ use skep_dispatch::QueryError;
 use skep_exporter::Feed;
 use skep_index::export::Hold;
 use skep_index::given::{OtherIndexes, remove};
-use skep_index::{Index, Settings, Usage};
+use skep_index::{Index, Settings, Sizes, Usage};
 use skep_partition::Inbox;
 use skep_protocol::{PartitionId, Position};
 use skep_query::{Answer, Changes, Question, Reached};
@@ -81,6 +81,7 @@ pub struct Indexes {
     clock: Arc<ClusterClock>,
     /// The number of replicas on this node, whose indexes share the disk.
     count: Arc<AtomicU64>,
+    sizes: Arc<Sizes>,
     /// The size of the disk with the log.
     log_disk_bytes: u64,
     searchers: Searchers,
@@ -132,6 +133,7 @@ impl Indexes {
             config: index.clone(),
             clock,
             count: Arc::default(),
+            sizes: Arc::default(),
             log_disk_bytes: disk_bytes(&config.data.directory)?,
             searchers: Searchers::spawn()?,
             running: Mutex::default(),
@@ -182,6 +184,7 @@ impl Indexes {
         Settings {
             clock: Arc::clone(&self.clock),
             indexes: Arc::clone(&self.count),
+            sizes: Arc::clone(&self.sizes),
             ..settings
         }
     }
@@ -256,6 +259,7 @@ impl Indexes {
             settings: Settings {
                 hold: Arc::clone(&one.hold),
                 seals: Arc::clone(&one.seals),
+                partition: partition.0,
                 ..settings
             },
             log: Arc::clone(&one.log),
@@ -298,6 +302,7 @@ impl Indexes {
         remove(&directory.with_extension(pins::OFFERED))?;
         remove(&directory.with_extension(RESTORING))?;
         remove(&directory)?;
+        self.sizes.set(partition.0, 0);
         self.divide();
         Ok(())
     }
@@ -306,6 +311,12 @@ impl Indexes {
     pub fn bytes(&self, partition: PartitionId) -> u64 {
         let index = self.of(partition).and_then(|(shown, _)| shown.index());
         index.map_or(0, |index| index.statistics().disk_bytes)
+    }
+
+    /// Whether a partition's index is open.
+    pub fn is_open(&self, partition: PartitionId) -> bool {
+        self.of(partition)
+            .is_some_and(|(shown, _)| shown.index().is_some())
     }
 
     /// Why a learner that has the leader's log must not be promoted yet, asked on its broker: its
@@ -355,9 +366,13 @@ impl Indexes {
             Some(index) => Some(index),
             None => within(START_TIMEOUT, || shown.index()).await,
         };
-        self.searchers
-            .answer(found.ok_or_else(unavailable)?, question)
-            .await
+        let index = found.ok_or_else(unavailable)?;
+        let answer = self.searchers.answer(index.clone(), question).await;
+        if answer.is_err() && index.statistics().is_damaged {
+            // An idle index would not notice.
+            backlog.request_flush();
+        }
+        answer
     }
 
     /// Answers a question from an index that does not follow a log: that of a standby.

@@ -218,6 +218,7 @@ impl IndexFolders {
             &self.path(partition, folder),
             Settings {
                 seals: Default::default(),
+                partition,
                 ..self.settings.clone()
             },
         )?;
@@ -359,6 +360,11 @@ impl FollowedIndex {
             }
             Ok(())
         });
+    }
+
+    /// Notes that instances may have ended before the state with which it has begun.
+    pub fn note_loss(&mut self) {
+        self.writer.note_loss();
     }
 
     /// Notes the partition's feature level.

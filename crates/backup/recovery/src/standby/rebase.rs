@@ -216,6 +216,7 @@ impl StandbyData {
     ) -> Result<Generation, RestoreError> {
         self.places.sync_generation(number)?;
         let directory = self.places.generation(number);
+        let counted = head.cursor.partition_count;
         let mut state = State {
             head: Some(head),
             ..State::default()
@@ -224,7 +225,12 @@ impl StandbyData {
             let mut partition = self.open_partition(&directory, id)?;
             if let Some(folders) = self.folders.as_ref().filter(|_| !indexes.contains_key(&id)) {
                 match folders.begin(id, &partition.overlay) {
-                    Ok(index) => drop(indexes.insert(id, index)),
+                    Ok(mut index) => {
+                        if id <= counted {
+                            index.note_loss();
+                        }
+                        indexes.insert(id, index);
+                    }
                     Err(error) => partition.index = Err(error.to_string()),
                 }
             }

@@ -26,6 +26,8 @@ pub struct Capacity {
     pub file_bytes: u64,
     /// Bytes of memory for each byte of its parts.
     pub memory_ratio: f64,
+    /// Its fraction of the live bytes of the broker's indexes.
+    pub fraction: f64,
 }
 
 fn headroom(disk_bytes: u64) -> u64 {
@@ -39,21 +41,30 @@ impl Capacity {
         let files = std::fs::read_dir(&shared.directory).map_err(failed())?;
         // A file may be deleted meanwhile.
         let sizes = files.filter_map(|file| Some(file.ok()?.metadata().ok()?.len()));
-        let (mut memory, mut bytes) = (1, 1);
+        let (mut memory, mut bytes, mut live_bytes) = (1, 1, 0);
         for live in shared.lock().rows.parts() {
             memory += live.part.memory_bytes();
             bytes += live.part.bytes;
+            live_bytes += live.live_bytes();
         }
+        let settings = &shared.settings;
         Ok(Capacity {
             file_bytes: sizes.sum(),
             space: disk::space(&shared.directory).map_err(failed())?,
             memory_ratio: memory as f64 / bytes as f64,
+            fraction: settings.sizes.set(settings.partition, live_bytes),
         })
+    }
+
+    /// Its part of a common limit. It exceeds that only when all indexes together exceed the limit.
+    fn part_of(&self, settings: &Settings, limit: u64) -> u64 {
+        let proportional = (limit as f64 * self.fraction) as u64;
+        settings.share(limit).max(proportional)
     }
 
     /// The bytes that the files may take.
     pub fn bytes(&self, settings: &Settings) -> u64 {
-        let configured = settings.share(settings.retention.bytes);
+        let configured = self.part_of(settings, settings.retention.bytes);
         let Some(resources) = settings.resources else {
             return configured;
         };
@@ -64,14 +75,15 @@ impl Capacity {
             .file_bytes
             .saturating_add(settings.share(self.space.free))
             .saturating_sub(settings.share(reserved));
-        let memory = settings.share(resources.memory.index_directories() as u64);
+        let memory = self.part_of(settings, resources.memory.index_directories() as u64);
         let by_memory = (memory as f64 / self.memory_ratio) as u64;
         by_disk.min(by_memory).max(configured)
     }
 
-    /// What would give this capacity, if the broker's other indexes grow by as much.
+    /// What would give this capacity, if the broker's other indexes grow in proportion.
     pub fn needs(&self, settings: &Settings, bytes: u64) -> Needs {
-        let of_all = |bytes: u64| bytes.saturating_mul(settings.count());
+        let fraction = self.fraction.max(1.0 / settings.count() as f64);
+        let of_all = |bytes: u64| (bytes as f64 / fraction) as u64;
         let Space { free, total } = self.space;
         let reserved = settings.resources.map_or(0, |it| it.reserved_bytes);
         let used = of_all(bytes)

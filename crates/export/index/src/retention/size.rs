@@ -32,6 +32,10 @@ pub struct Shortfall {
 /// What retention has found.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Usage {
+    /// The partition of the index.
+    pub partition: u32,
+    /// When it was rebuilt without its history, if that is recent.
+    pub lost_until: Option<i64>,
     /// When the oldest root instance ended, in epoch milliseconds.
     pub oldest_end: Option<i64>,
     /// The bytes that the files may take.
@@ -80,16 +84,22 @@ pub fn fit(shared: &Shared, capacity: &Capacity, now: i64) -> Result<(), IndexEr
         Some(_) => shared.lock().usage.allowance(bytes, room),
         None => room,
     };
-    if bytes > room
-        && let Some(root) = truncate_large(shared, &samples)?
-    {
-        shared.lock().usage.truncated = Some((root, Instant::now()));
+    let truncated = match bytes > room {
+        true => truncate_large(shared, &samples)?,
+        false => Vec::new(),
+    };
+    if let Some(root) = truncated.last() {
+        shared.lock().usage.truncated = Some((*root, Instant::now()));
         (bytes, samples) = survey(shared, room)?;
     }
+    // A fast loop has already written more, for which the others must not give way.
+    let is_other = |it: &&Sample| it.root.is_none_or(|root| !truncated.contains(&root));
+    let others = samples.iter().filter(is_other);
+    let part = others.clone().count() as f64 / SAMPLES as f64;
     let share_of = |room: u64| room as f64 * REMAINING / bytes as f64;
-    let surplus = ((1.0 - share_of(allowed)) * SAMPLES as f64).ceil() as usize;
-    let ends = samples.iter().filter_map(|it| it.end);
-    let end = ends.take(surplus).last().filter(|_| bytes > allowed);
+    let surplus = ((part - share_of(allowed)) * SAMPLES as f64).ceil() as usize;
+    let end = others.filter_map(|it| it.end).take(surplus).last();
+    let end = end.filter(|_| part * bytes as f64 > allowed as f64);
     let forecast = Forecast::new(&samples, now);
     let needed = bytes as f64 * forecast.size().max(1.0) / (LIVE * REMAINING);
     {

@@ -16,17 +16,19 @@ use crate::merge::rewrite;
 use crate::storage::Shared;
 
 /// What a loop accumulates.
-const STEPS: [Entity; 5] = [
+const STEPS: [Entity; 7] = [
     Entity::ProcessInstance,
     Entity::ElementInstance,
     Entity::VariableValue,
     Entity::SequenceFlow,
     Entity::JobAttempt,
+    Entity::Incident,
+    Entity::AgentHistory,
 ];
 
-/// Truncates each root instance with a large share of the samples, and returns one of them.
-pub fn truncate_large(shared: &Shared, samples: &[Sample]) -> Result<Option<i64>, IndexError> {
-    let (mut counts, mut truncated) = (BTreeMap::new(), None);
+/// Truncates each root instance with a large share of the samples, and returns those.
+pub fn truncate_large(shared: &Shared, samples: &[Sample]) -> Result<Vec<i64>, IndexError> {
+    let (mut counts, mut truncated) = (BTreeMap::new(), Vec::new());
     for root in samples.iter().filter_map(|it| it.root) {
         *counts.entry(root).or_insert(0) += 1;
     }
@@ -37,7 +39,7 @@ pub fn truncate_large(shared: &Shared, samples: &[Sample]) -> Result<Option<i64>
                 process_instance_key = root,
                 "the index is full; deleted the earlier steps of a very large instance"
             );
-            truncated = Some(root);
+            truncated.push(root);
         }
     }
     // A few dead rows may be most of a part, so only this tells how much space they have freed.
@@ -59,6 +61,7 @@ fn truncate(shared: &Shared, root: i64, parts: &mut BTreeSet<u64>) -> Result<boo
         let steps = match entity {
             Entity::ProcessInstance => in_tree.clone().and(is_called()).and(exists("endDate")),
             Entity::ElementInstance => in_tree.clone().and(exists("endDate")),
+            Entity::Incident => in_tree.clone().and(Condition::is("state", "RESOLVED")),
             _ => related(Entity::ProcessInstance, INSTANCE, INSTANCE, in_tree.clone()),
         };
         let steps = unless_held(steps, entity.stamp().and(shared.settings.hold.get().1));
@@ -83,7 +86,7 @@ fn truncate(shared: &Shared, root: i64, parts: &mut BTreeSet<u64>) -> Result<boo
 fn references(step: Entity) -> Vec<(Entity, Column)> {
     let of_element = |(entity, _): (Entity, Column)| {
         let name = match entity {
-            // Retention rules ask for incidents, and a conversation can outlast its element.
+            // The newest stay: retention rules ask for incidents, and a conversation can outlast its element.
             Entity::Incident | Entity::AgentHistory => return None,
             Entity::Variable | Entity::VariableValue => "scopeKey",
             _ => "elementInstanceKey",

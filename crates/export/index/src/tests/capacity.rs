@@ -1,12 +1,14 @@
 //! History on a disk that fills up.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use skep_protocol::Position;
 use skep_query::{
-    ElementInstanceColumn as Element, Entity, ProcessInstanceColumn as Instance,
-    VariableColumn as Variable, VariableValueColumn as Former,
+    AgentHistoryColumn as Item, ElementInstanceColumn as Element, Entity,
+    IncidentColumn as Incident, ProcessInstanceColumn as Instance, VariableColumn as Variable,
+    VariableValueColumn as Former, enums,
 };
 use skep_system::disk::Space;
 use skep_system::memory::Budget;
@@ -175,6 +177,25 @@ fn the_announced_sizes_are_enough_and_not_much_more() {
 }
 
 #[test]
+fn a_limit_applies_to_the_sum_of_the_indexes() {
+    let mut world = World::new(|it| {
+        (it.resources, it.retention.bytes) = (None, 800_000);
+        it.indexes.store(4, Ordering::Relaxed);
+    });
+    world.work(50);
+    assert_eq!(world.hours_left(), 50);
+    world.storage.shared.settings.sizes.set(2, 400_000);
+    for _ in 0..10 {
+        world.round();
+    }
+    assert!((22..31).contains(&world.hours_left()));
+    // The others cannot take its equal share.
+    world.storage.shared.settings.sizes.set(2, 80_000_000);
+    world.round();
+    assert!((13..18).contains(&world.hours_left()));
+}
+
+#[test]
 fn history_with_a_short_period_is_no_shortfall() {
     let mut world = World::new(|it| {
         it.retention.rules.push(RetentionRule {
@@ -221,14 +242,32 @@ fn call(rows: &mut Rows, key: i64) {
     instance(rows, key, LOOP, Some(0));
 }
 
+fn incident(rows: &mut Rows, key: i64) {
+    let state = if key > LOOP + 1 { "RESOLVED" } else { "ACTIVE" };
+    let state = enums::INCIDENT_STATE.iter().position(|it| *it == state);
+    rows.insert(Entity::Incident, key)
+        .set(Incident::ProcessInstanceKey, LOOP)
+        .set(Incident::RootProcessInstanceKey, LOOP)
+        .set(Incident::State, state.unwrap() as i64)
+        .set_text(Incident::ErrorMessage, &value(key));
+}
+
+fn agent_message(rows: &mut Rows, key: i64) {
+    rows.insert(Entity::AgentHistory, key)
+        .set(Item::ProcessInstanceKey, LOOP)
+        .set_text(Item::Content, &value(key));
+}
+
 #[test]
 fn a_loop_loses_its_own_past_and_not_that_of_others() {
     let entities = [
         Entity::VariableValue,
         Entity::ElementInstance,
         Entity::ProcessInstance,
+        Entity::Incident,
+        Entity::AgentHistory,
     ];
-    for (step, entity) in [former_value, local_variable, call]
+    for (step, entity) in [former_value, local_variable, call, incident, agent_message]
         .into_iter()
         .zip(entities)
     {
@@ -237,6 +276,7 @@ fn a_loop_loses_its_own_past_and_not_that_of_others() {
         world.storage.change(|rows| {
             instance(rows, LOOP, LOOP, None);
             local_variable(rows, LOOP + 1);
+            incident(rows, LOOP + 1);
         });
         let end = LOOP + 1_600;
         for first in (LOOP + 100..end).step_by(100) {
@@ -252,7 +292,20 @@ fn a_loop_loses_its_own_past_and_not_that_of_others() {
         let (steps, variables) = (world.keys(entity), world.keys(Entity::Variable));
         assert!((end - KEPT_STEPS as i64..end).all(|key| steps.contains(&key)));
         assert!(variables.contains(&LOOP) && variables.contains(&(LOOP + 1)));
+        assert!(world.keys(Entity::Incident).contains(&(LOOP + 1)));
     }
+}
+
+#[test]
+fn what_a_truncated_loop_keeps_displaces_nothing() {
+    let mut world = World::new(|it| (it.resources, it.retention.bytes) = (None, 400_000));
+    world.work(30);
+    world.storage.change(|rows| {
+        instance(rows, LOOP, LOOP, None);
+        (1..300).for_each(|key| former_value(rows, LOOP + key));
+    });
+    assert_eq!(world.round().truncated(), Some(LOOP));
+    assert_eq!(world.hours_left(), 30);
 }
 
 #[test]

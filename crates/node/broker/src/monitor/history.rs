@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use skep_admin::conditions::Kind;
+use skep_backup::journal::shown;
 use skep_consumers::index::Shown;
 use skep_index::{Needs, Usage};
 use skep_protocol::PartitionId;
@@ -12,11 +13,24 @@ pub fn of_history(indexes: &[Usage]) -> Vec<(Kind, String)> {
     let shortfall = shortfall(indexes).map(|cause| (Kind::HistoryShort, cause));
     let truncated = indexes.iter().filter_map(Usage::truncated);
     let truncated = truncated.map(|key| (Kind::HistoryTruncated, truncation(key)));
-    shortfall.into_iter().chain(truncated).collect()
+    let lost = indexes.iter().filter_map(loss);
+    let lost = lost.map(|cause| (Kind::HistoryLost, cause));
+    shortfall.into_iter().chain(truncated).chain(lost).collect()
 }
 
-/// The condition of an index that lacks segments after a restore.
+fn loss(usage: &Usage) -> Option<String> {
+    let (id, time) = (usage.partition, shown(usage.lost_until?.unsigned_abs()));
+    Some(format!(
+        "The index of partition {id} was rebuilt. Searches and new backups lack the instances that had ended by {time}"
+    ))
+}
+
+/// The condition of an index that awaits history from another replica or from the backup store.
 pub fn of_pending(id: PartitionId, shown: &Shown) -> Option<(Kind, String)> {
+    if shown.is_asking() {
+        let cause = format!("Partition {id} is fetching its history from another replica");
+        return Some((Kind::HistoryTransfer, cause));
+    }
     let count = shown.index()?.pending().len();
     (count > 0).then(|| match shown.restore_failure() {
         None => (
@@ -63,7 +77,7 @@ fn shortfall(indexes: &[Usage]) -> Option<String> {
 
 fn period(age: Duration) -> String {
     match age.as_secs() / 60 {
-        0 => "little more than the running instances".to_owned(),
+        0 => "less than a minute of it".to_owned(),
         minutes @ 1..120 => format!("{minutes} min"),
         minutes @ 120..2_880 => format!("{} hours", minutes / 60),
         minutes => format!("{} days", minutes / 1_440),

@@ -47,7 +47,8 @@ pub async fn offer(
 ) -> Result<Bytes, TransferError> {
     let partition = PartitionId(wanted.partition);
     let here = transfers.here(partition)?;
-    let pins = here.pins.ok_or(TransferError::NoIndex)?;
+    let pins = here.pins.filter(|it| !it.shown().is_asking());
+    let pins = pins.ok_or(TransferError::NoIndex)?;
     let pinned = pins.now(Position(wanted.position)).await;
     let directory = pinned.map_err(TransferError::Index)?;
     let mut offered = OfferedIndex {

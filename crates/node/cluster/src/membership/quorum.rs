@@ -19,7 +19,7 @@ pub(super) fn groups(config: &BrokerConfig) -> impl Iterator<Item = Group> {
     })
 }
 
-/// Why partitions would have no quorum without this broker.
+/// Why partitions would have no quorum or no history without this broker.
 pub(super) fn stop_obstacles(config: &BrokerConfig, reports: &Reports, broker: u32) -> Vec<String> {
     let kept = groups(config).filter(|group| group.brokers.contains(&broker));
     kept.filter_map(|group| group.stop_obstacle(reports, broker))
@@ -36,9 +36,19 @@ impl Group {
         let (voters, missing): (Vec<u32>, Vec<u32>) =
             others.partition(|other| reports.get(other).is_some_and(|it| it.votes_in(self.id)));
         let id = self.id;
-        (voters.len() < self.quorum()).then(|| match self.brokers.len() {
-            ..3 => format!("Partition {id} has fewer than three replicas, so it is unavailable while broker {broker} is stopped"),
-            _ => format!("Partition {id} has no quorum without broker {broker}. Wait until brokers {missing:?} run and have caught up, with working disks"),
+        if voters.len() >= self.quorum() {
+            let lacks_index = |voter: &u32| reports[voter].replicas[&id].lacks_index;
+            return voters.iter().all(lacks_index).then(|| format!(
+                "Partition {id} has no history without broker {broker}. Wait until one of the brokers {voters:?} has its index"
+            ));
+        }
+        Some(match self.brokers.len() {
+            ..3 => format!(
+                "Partition {id} has fewer than three replicas, so it is unavailable while broker {broker} is stopped"
+            ),
+            _ => format!(
+                "Partition {id} has no quorum without broker {broker}. Wait until brokers {missing:?} run and have caught up, with working disks"
+            ),
         })
     }
 

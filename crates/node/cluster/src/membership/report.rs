@@ -102,6 +102,9 @@ pub(super) struct Replica {
     pub votes: bool,
     pub last: (u64, u64),
     pub requires: Option<(u64, u64)>,
+    /// Whether it should have an index, but has yet to get or to open it.
+    #[serde(default, rename = "lacksIndex")]
+    pub lacks_index: bool,
 }
 
 impl Replica {
@@ -111,6 +114,7 @@ impl Replica {
             votes: !raft.is_non_voting() && standing.requires.is_some_and(|it| it <= standing.last),
             last: pair(standing.last),
             requires: standing.requires.map(pair),
+            lacks_index: false,
         }
     }
 
@@ -119,6 +123,7 @@ impl Replica {
             votes: true,
             last,
             requires: Some((0, 0)),
+            lacks_index: false,
         }
     }
 

@@ -20,7 +20,7 @@ fn config() -> BrokerConfig {
 }
 
 /// One letter for each broker: empty, restored, voter, with a leader, changing, standby, connected
-/// to a twin of broker 0, or absent.
+/// to a twin of broker 0, without an index, or absent.
 fn reports(letters: &str) -> Reports {
     let all = (0..)
         .zip(letters.chars())
@@ -32,7 +32,10 @@ fn reports(letters: &str) -> Reports {
                 last: (0, 1),
                 ..Replica::default()
             },
-            _ => Replica::voter((2, 9)),
+            _ => Replica {
+                lacks_index: letter == 'i',
+                ..Replica::voter((2, 9))
+            },
         };
         let report = Report {
             content: replica.content(),
@@ -49,8 +52,9 @@ fn reports(letters: &str) -> Reports {
 }
 
 #[test]
-fn stop_is_safe_only_if_the_others_are_a_quorum() {
-    for (letters, is_safe) in [("vvv", true), ("evv", true), ("vve", false), ("vv-", false)] {
+fn stop_is_safe_only_if_others_have_a_quorum_and_the_history() {
+    let quorums = [("vvv", true), ("evv", true), ("vve", false), ("vv-", false)];
+    for (letters, is_safe) in quorums.into_iter().chain([("viv", true), ("vii", false)]) {
         assert_eq!(
             stop_obstacles(&config(), &reports(letters), 0).is_empty(),
             is_safe,

@@ -45,8 +45,8 @@ const STOP_INTERVAL: Duration = Duration::from_millis(200);
 const GIVEN_TIMEOUT: Duration = Duration::from_secs(30);
 /// First pause after a failure; it doubles with each further one.
 const RETRY_MIN: Duration = Duration::from_secs(1);
-/// Longest pause of a learner, for which a change of the cluster waits.
-const LEARNER_RETRY_MAX: Duration = Duration::from_secs(5);
+/// Longest pause of a replica that waits for another one's index, or for which a change waits.
+const WAITING_RETRY_MAX: Duration = Duration::from_secs(5);
 /// Longest pause after a failure.
 const RETRY_MAX: Duration = Duration::from_secs(300);
 
@@ -122,8 +122,8 @@ impl Feeding {
             if begun.elapsed() > RETRY_MAX {
                 backoff.reset();
             }
-            let pause = match self.others.is_learner() {
-                true => backoff.pause().min(LEARNER_RETRY_MAX),
+            let pause = match self.others.is_learner() || self.shown.is_asking() {
+                true => backoff.pause().min(WAITING_RETRY_MAX),
                 false => backoff.pause(),
             };
             let fault = match fed {
@@ -135,8 +135,8 @@ impl Feeding {
                     begins_anew: true,
                 },
             };
-            // A learner gets a snapshot as a matter of course.
-            if self.others.is_learner() && self.is_overtaken() {
+            // A replica that is new or was away gets a snapshot as a matter of course.
+            if self.is_overtaken() {
                 self.shown.set(None);
                 continue;
             }
@@ -175,38 +175,41 @@ impl Feeding {
                 self.stored()?
             }
         };
-        let (begin, state) = match stored {
-            Some(progress) => (progress, None),
-            None => {
-                self.shown.set(None);
-                let (begin, state) = freeze(&self.inbox, &self.backlog)?;
-                self.pins.release_all();
-                // If an index of the others was damaged, too, it would come again.
-                let may_ask = !(anew && self.is_of_others.load(Ordering::Relaxed));
-                // No replica has a history of a partition that a restore has just added. Waiting for one would
-                // leave the first backup without an index.
-                let is_new = self.is_added && begin.next == next_after(LocalPosition::RESTORED);
-                let may_ask = may_ask && begin.position > Position(0) && !is_new;
-                if may_ask && let Some(given) = self.ask_others(begin.position)? {
-                    drop(state);
-                    return self.feed_from(given, None);
-                }
-                given::clear(&self.directory, &self.position)?;
-                if begin.position > Position(0) {
-                    info!(
-                        partition = self.partition.0,
-                        position = begin.position.0,
-                        "the index begins anew with what exists now"
-                    );
-                }
-                (begin, Some(state))
-            }
-        };
-        self.feed_from(begin, state)
+        if let Some(progress) = stored {
+            return self.feed_from(progress, None);
+        }
+        self.shown.set(None);
+        let (begin, state) = freeze(&self.inbox, &self.backlog)?;
+        self.pins.release_all();
+        // If an index of the others was damaged, too, it would come again.
+        let may_ask = !(anew && self.is_of_others.load(Ordering::Relaxed));
+        // No replica has a history of a partition that a restore has just added. Waiting for one would
+        // leave the first backup without an index.
+        let is_restored = begin.next == next_after(LocalPosition::RESTORED);
+        let has_past = begin.position > Position(0) && !(self.is_added && is_restored);
+        let has_history = has_past && has_content(&state)?;
+        // If the backup had no index, an absent replica has no history either.
+        let awaits_absent = has_history && !is_restored;
+        if may_ask
+            && has_past
+            && let Some(given) = self.ask_others(begin.position, awaits_absent)?
+        {
+            drop(state);
+            return self.feed_from(given, None);
+        }
+        given::clear(&self.directory, &self.position)?;
+        if has_history {
+            warn!(
+                partition = self.partition.0,
+                position = begin.position.0,
+                "the index begins anew with what exists now, and lacks the instances that have ended"
+            );
+        }
+        self.feed_from(begin, Some(Seed { state, has_history }))
     }
 
     /// Feeds the index from here on; if there is a state, it begins with that.
-    fn feed_from(&self, begin: Progress, state: Option<View>) -> Result<(), Fault> {
+    fn feed_from(&self, begin: Progress, seed: Option<Seed>) -> Result<(), Fault> {
         let settings = self.settings.clone();
         let (writer, index) = skep_index::open(&self.directory, settings)?;
         let source = Source {
@@ -221,7 +224,7 @@ impl Feeding {
             index: index.clone(),
             backlog: Arc::clone(&self.backlog),
             shown: Arc::clone(&self.shown),
-            state,
+            seed,
             pins: Arc::clone(&self.pins),
             is_backed_up: self.is_backed_up,
             checkpoint: None,
@@ -262,16 +265,21 @@ impl Feeding {
 
     /// Takes over the index of another replica, which still has what had ended before this one was
     /// lost. Returns where it goes on; `None` if the index has to begin anew.
-    fn ask_others(&self, position: Position) -> Result<Option<Progress>, Fault> {
+    fn ask_others(
+        &self,
+        position: Position,
+        awaits_absent: bool,
+    ) -> Result<Option<Progress>, Fault> {
         // Read first: a learner stays one until its index is open.
         let is_learner = self.others.is_learner();
+        let waits = self.shown.ask() && awaits_absent;
         let reason = match self.fetch(position) {
             Ok(progress) => return Ok(Some(progress)),
             Err(NotGiven::None) => return Ok(None),
             Err(NotGiven::Failed(reason)) => reason,
         };
         // Beginning anew gives up the history for good, and the others may be about to leave.
-        if is_learner || self.is_stopping() || self.shown.is_receiving() {
+        if is_learner || waits || self.is_stopping() || self.shown.is_receiving() {
             return Err(Fault {
                 reason: format!("no other replica gives its index ({reason})"),
                 begins_anew: false,
@@ -356,6 +364,24 @@ fn freeze(inbox: &Inbox, backlog: &Backlog) -> Result<(Progress, View), Fault> {
     Ok((begin, view))
 }
 
+/// Whether anything was deployed or runs.
+fn has_content(state: &View) -> Result<bool, Fault> {
+    let mut inventory = Inventory::default();
+    while let Some(records) = inventory.next(state)? {
+        if !records.is_empty() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// What an index begins with if the log does not reach back.
+struct Seed {
+    state: View,
+    /// Whether instances may have ended before.
+    has_history: bool,
+}
+
 /// Writes the index, and begins it with a state if it has nothing yet.
 struct Indexer {
     partition: PartitionId,
@@ -364,7 +390,7 @@ struct Indexer {
     backlog: Arc<Backlog>,
     shown: Arc<Shown>,
     /// Kept until the index has written it down.
-    state: Option<View>,
+    seed: Option<Seed>,
     pins: Arc<Pins>,
     is_backed_up: bool,
     /// The checkpoint that the log was read up to: the index is written at once, and pinned.
@@ -399,7 +425,7 @@ impl Indexer {
         })
     }
 
-    fn seed(&mut self, state: &View) -> Result<(), ExportError> {
+    fn seed(&mut self, Seed { state, has_history }: &Seed) -> Result<(), ExportError> {
         let failed = |error: &dyn std::fmt::Display| ExportError::Log(error.to_string());
         let position = Bookkeeping::read(state).map_err(|error| failed(&error))?;
         let position = position.position();
@@ -419,6 +445,9 @@ impl Indexer {
                 let seeded = self.writer.seed(&exported);
                 seeded.map_err(|error| failed(&error))?;
             }
+        }
+        if *has_history {
+            self.writer.note_loss();
         }
         self.writer.reached(position);
         Ok(())
@@ -449,14 +478,14 @@ impl Exporter for Indexer {
         if self.writer.needs_backfill() {
             self.backfill()?;
         }
-        let Some(state) = self.state.take() else {
+        let Some(seed) = self.seed.take() else {
             return Ok(());
         };
         let seeded = match mark {
-            None => self.seed(&state),
+            None => self.seed(&seed),
             Some(_) => Ok(()),
         };
-        self.state = Some(state);
+        self.seed = Some(seed);
         seeded
     }
 
@@ -519,7 +548,7 @@ impl Exporter for Indexer {
     }
 
     fn acknowledged(&mut self, mark: Mark) -> Result<(), ExportError> {
-        self.state = None;
+        self.seed = None;
         self.writer.acknowledged(mark)?;
         self.shown.written();
         Ok(())

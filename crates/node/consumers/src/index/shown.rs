@@ -9,7 +9,7 @@ use skep_protocol::Position;
 
 /// An index that has rows to write does so within this time, or fails again.
 const PROBATION: Duration = Duration::from_secs(90);
-/// How long an interrupted transfer is repeated before its history is given up: a broker restarts sooner.
+/// How long another replica is awaited before its history is given up: a broker restarts sooner.
 const TRANSFER_PATIENCE: Duration = Duration::from_secs(15 * 60);
 
 /// What others see of a partition's index.
@@ -23,6 +23,8 @@ pub struct Shown {
     restore_failure: Mutex<Option<String>>,
     /// When a piece of another replica's index last arrived, until that is open.
     received_at: Mutex<Option<Instant>>,
+    /// Since when the replica asks the others for their index, until it has one.
+    asking_since: Mutex<Option<Instant>>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
@@ -69,7 +71,20 @@ impl Shown {
     /// Shows the index, or none.
     pub fn set(&self, index: Option<(Index, Arc<Status>)>) {
         lock(&self.received_at).take_if(|_| index.is_some());
+        lock(&self.asking_since).take_if(|_| index.is_some());
         *lock(&self.index) = index;
+    }
+
+    /// Notes that the replica asks the others for their index. Returns whether it still waits for
+    /// one that does not answer.
+    pub(super) fn ask(&self) -> bool {
+        let mut since = lock(&self.asking_since);
+        since.get_or_insert_with(Instant::now).elapsed() < TRANSFER_PATIENCE
+    }
+
+    /// Whether the replica has no index, and asks the others for theirs.
+    pub fn is_asking(&self) -> bool {
+        lock(&self.asking_since).is_some()
     }
 
     /// Notes that another replica is sending its index.

@@ -157,6 +157,57 @@ fn broker_without_data_gets_the_index_of_the_others() {
 }
 
 #[test]
+fn replicas_without_an_index_wait_for_the_one_that_has_it() {
+    let mut cluster = Cluster::new(3, 1, 3);
+    let ports: Vec<u16> = cluster.places.iter_mut().map(Place::serve_rest).collect();
+    let (brokers, places) = (cluster.start(), &cluster.places);
+    let order = repository().join("examples/order.bpmn");
+    places[0].skep(&["deploy", order.to_str().unwrap()]);
+    start(ports[0], 10);
+    complete(ports[0], 6);
+    let expected = everything(ports[0]);
+    for broker in brokers {
+        assert_eq!(broker.stop(), Some(0));
+    }
+    let _without = [0, 1].map(|at| {
+        std::fs::remove_dir_all(places[at].data().join("index")).unwrap();
+        let mut broker = begin(&places[at]);
+        broker.line("no other replica gives its index");
+        await_health(&places[at], "HISTORY_TRANSFER", true);
+        broker
+    });
+    let _with = places[2].start();
+    for at in [0, 1] {
+        await_health(&places[at], "HISTORY_", false);
+        assert_eq!(everything(ports[at]), expected);
+    }
+}
+
+#[test]
+fn a_rebuilt_index_is_reported_also_after_a_restart_and_a_restore() {
+    let mut place = Place::new(1);
+    let port = place.serve_rest();
+    let broker = place.start();
+    let order = repository().join("examples/order.bpmn");
+    place.skep(&["deploy", order.to_str().unwrap()]);
+    start(port, 2);
+    complete(port, 1);
+    await_health(&place, "HISTORY_LOST", false);
+    assert_eq!(broker.stop(), Some(0));
+    std::fs::remove_dir_all(place.data().join("index")).unwrap();
+    for backup in 1..=2 {
+        let broker = place.start();
+        await_health(&place, "The index of partition 1 was rebuilt", true);
+        place.take_backup(backup);
+        broker.kill();
+    }
+    place.lose_data();
+    place.skep(&["restore", "--backupId=2"]);
+    let _broker = place.start();
+    await_health(&place, "HISTORY_LOST", true);
+}
+
+#[test]
 fn a_damaged_index_in_a_backup_does_not_stop_a_restore() {
     let mut place = Place::new(1);
     let port = place.serve_rest();
