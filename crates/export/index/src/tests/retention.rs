@@ -207,10 +207,11 @@ fn the_size_limit_spares_calls_of_running_instances() {
     let mut settings = Settings::default();
     settings.retention.age = Duration::from_hours(1_000_000);
     settings.retention.bytes = 9_000_000;
-    let indexes = settings.indexes.clone();
+    let (indexes, sizes) = (settings.indexes.clone(), settings.sizes.clone());
     let (_directory, mut storage) = new(settings);
-    // The broker gets more replicas while the index is open.
+    // The broker gets more replicas, with much history, while the index is open.
     indexes.store(100, std::sync::atomic::Ordering::Relaxed);
+    sizes.set(2, 1 << 40);
     run(&mut storage, 6_000);
     call(
         &mut storage,
