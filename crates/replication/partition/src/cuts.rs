@@ -198,6 +198,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Answers the announcement of an earlier cut. The maker of the latest one may have lost it with
     /// its leadership, and its successor's clock may be behind.
     pub(crate) fn correct_cut(&mut self, envelope: &Envelope) -> Result<(), ReplicaError> {
+        // Two partitions with this bug would correct each other for ever.
+        #[cfg(feature = "testkit")]
+        if self.testkit.faults.outdated_cut {
+            return Ok(());
+        }
         let is_earlier = CutId::NONE < envelope.cut && envelope.cut < self.cuts.latest;
         let is_other = envelope.source != self.config.partition;
         if is_earlier && is_other && envelope.body == EMPTY && self.is_leading() {
