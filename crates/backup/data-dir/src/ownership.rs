@@ -37,6 +37,8 @@ struct Found {
     owner: Option<Owner>,
     /// Number of partitions of the cluster that was restored into it.
     restored: Option<u32>,
+    /// Whether the restore has given it no partition, so that it gets all from other brokers.
+    joins_empty: bool,
     /// Whether the layout comes from the cluster record, and not from the configuration.
     is_recorded: bool,
     /// Partitions with any data.
@@ -277,13 +279,8 @@ fn look(data: &DataDir, wanted: &Owner) -> Result<Found, RestoreError> {
     Ok(Found {
         is_recorded: has_record || crate::read_layout(data.path())?.is_some(),
         owner,
-        restored: data
-            .restored()
-            .map(|marker| match marker.partitions.is_empty() {
-                // It joins a cluster that may have grown since.
-                true => marker.partition_count.max(wanted.partitions_count),
-                false => marker.partition_count,
-            }),
+        restored: data.restored().map(|marker| marker.partition_count),
+        joins_empty: data.restored().is_some_and(|it| it.partitions.is_empty()),
         there,
         begin_empty,
     })
@@ -323,6 +320,10 @@ fn difference(found: &Found, wanted: &Owner, is_alone: impl Fn(&u32) -> bool) ->
                 "belongs to {theirs}; configured is {configured}{hint}"
             ));
         }
+    }
+    // Its cluster may have other partitions and brokers by now than it knows.
+    if found.joins_empty && found.there.is_empty() {
+        return None;
     }
     // An empty replica has an owner, and the marker of a cluster that may have grown since.
     if let Some(count) = found.restored.filter(|_| found.owner.is_none())

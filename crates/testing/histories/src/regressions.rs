@@ -2,6 +2,7 @@
 //! one backup.
 
 use crate::checks::promises::backup;
+use crate::checks::restorer::NEWEST;
 use crate::operations::Operation::{self, *};
 use crate::operations::Step;
 use crate::operations::copies::Origin;
@@ -173,6 +174,20 @@ const PLAIN: &[&[Operation]] = &[
             delay_ms: 0,
         },
         Replace([Empty, Late, Late]),
+    ],
+    // The same for the first broker, whose configuration still has it alone.
+    &[
+        Restore {
+            selection: NEWEST,
+            brokers: 1,
+            partitions: 1,
+        },
+        AddStandby {
+            brokers: 1,
+            delay_ms: 0,
+        },
+        resize(3, 1),
+        Replace([Empty, Intact, Intact]),
     ],
     // Removed brokers leave no record behind.
     &[
