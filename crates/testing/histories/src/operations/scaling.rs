@@ -90,12 +90,19 @@ fn members(state: &Value) -> BTreeSet<usize> {
 
 /// The latest state that a running broker reports.
 fn state(site: &Site) -> Check<Value> {
+    state_with(site, &Value::Null)
+}
+
+/// The same among those that know a change. A new broker may still have a former cluster's record.
+fn state_with(site: &Site, change: &Value) -> Check<Value> {
+    let knows = |it: &Value| it["id"] == *change && !change.is_null();
     let answers = site
         .running()
         .map(|at| site.management(at).get::<Value>(CLUSTER));
     let best = answers.max_by_key(|it| {
         it.as_ref().ok().map(|state| {
             (
+                knows(&state["pendingChange"]) || knows(&state["lastChange"]),
                 state["version"].as_u64(),
                 state["lastChange"]["id"].as_u64(),
                 state["pendingChange"]["id"].as_u64(),
@@ -335,7 +342,7 @@ impl World {
         let (start, mut served) = (Instant::now(), Instant::now());
         loop {
             self.primary.supervise()?;
-            let state = state(&self.primary).unwrap_or_default();
+            let state = state_with(&self.primary, &plan["changeId"]).unwrap_or_default();
             let pending = &state["pendingChange"];
             if pending.is_null()
                 && state["lastChange"]["id"].as_u64() >= plan["changeId"].as_u64().or(Some(0))
