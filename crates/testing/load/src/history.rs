@@ -1,22 +1,28 @@
 //! The history of many orders: its size, searches in it, its backups, and its restore.
 
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde_json::{Value, json};
 
-use crate::broker::Place;
+use crate::broker::{Place, Way};
 use crate::clients::Clients;
 use crate::content::WAITING;
 use crate::directory::bytes_below;
 use crate::failure::Failure;
 use crate::fill::{fill_with, settle};
+use crate::order::Pace;
 use crate::report::Report;
 use crate::rest::Rest;
 use crate::{BrokerArguments, failover, order};
 
 /// An index flushes, seals, and deletes the sources, each once a minute.
 const SEALING: Duration = Duration::from_mins(3);
+const FAST: Pace = Pace {
+    timer_seconds: 0,
+    fetches_all: false,
+};
 
 #[derive(Debug, Clone, Args)]
 pub struct Arguments {
@@ -28,6 +34,43 @@ pub struct Arguments {
     /// Instances that wait during the restore
     #[arg(long, default_value_t = 10_000)]
     waiting: u64,
+    /// Make the same history sooner: timers do not wait, and workers fetch one variable
+    #[arg(long)]
+    fast_fill: bool,
+    /// Keep the history in this directory, and begin with it the next time
+    #[arg(long, value_name = "DIR", conflicts_with = "brokers")]
+    state: Option<PathBuf>,
+}
+
+/// Runs the orders, until their history is sealed.
+async fn fill(arguments: &Arguments, place: &Place, report: &mut Report) -> Result<(), Failure> {
+    let (brokers, _) = place.start()?;
+    let mut gateways = Vec::new();
+    for broker in 0..brokers.count() {
+        gateways.push(Clients::connect(&place.gateway_of(broker)).await?);
+    }
+    let pace = if arguments.fast_fill {
+        FAST
+    } else {
+        Pace::REALISTIC
+    };
+    order::run(
+        &gateways,
+        arguments.broker.partitions,
+        arguments.orders,
+        pace,
+    )
+    .await?;
+    tokio::time::sleep(SEALING).await;
+    settle(&brokers, report).await?;
+    report.add_time(
+        "CPU time of an order",
+        brokers.cpu()?.div_f64(arguments.orders as f64),
+    );
+    report.add("peak memory until then", brokers.peak_memory()?, "MB");
+    brokers.kill()?;
+    let state = arguments.state.as_ref();
+    state.map_or(Ok(()), |state| place.copy_data(state, Way::Keep))
 }
 
 /// Runs the measurement.
@@ -40,25 +83,21 @@ pub async fn measure(arguments: &Arguments) -> Result<Report, Failure> {
     let mut place = Place::new(&arguments.broker)?;
     place.set("ZEEBE_MEMORY_BUDGET", "2GB");
     let rest = Rest::new(place.serve_rest()?);
-    let (mut brokers, _) = place.start()?;
-    let mut gateways = Vec::new();
-    for broker in 0..brokers.count() {
-        gateways.push(Clients::connect(&place.gateway_of(broker)).await?);
+    match arguments.state.as_ref().filter(|state| state.exists()) {
+        Some(state) => place.copy_data(state, Way::Take)?,
+        None => fill(arguments, &place, &mut report).await?,
     }
-    let key = order::run(&gateways, partitions, orders).await?;
-    tokio::time::sleep(SEALING).await;
+    let (mut brokers, ready) = place.start()?;
+    report.add_time("ready after a kill", ready);
     settle(&brokers, &mut report).await?;
-    report.add_time(
-        "CPU time of an order",
-        brokers.cpu()?.div_f64(orders as f64),
-    );
+    let clients = Clients::connect(&place.gateway()).await?;
     let each = |bytes: u64| bytes as f64 / 1e3 / orders as f64;
     report.add(
         "history of an order, on one broker",
         each(bytes_below(&place.file("data-0/index"))?),
         "kB",
     );
-    search(&rest, key, orders, &mut report).await?;
+    search(&rest, orders, &mut report).await?;
 
     let back_up = |id| place.run(&["backup", "take", id, "--wait"]);
     report.add_time("first backup", back_up("1")?);
@@ -68,7 +107,7 @@ pub async fn measure(arguments: &Arguments) -> Result<Report, Failure> {
         brokers.stop_one(1)?;
         for partition in 1..=partitions {
             let key = failover::of_partition(partition as i32, partitions);
-            failover::publish(&gateways[0], &key).await?;
+            failover::publish(&clients, &key).await?;
         }
         back_up("2")?;
         let added = 100.0 * (place.backup_bytes()? as f64 / first as f64 - 1.0);
@@ -76,9 +115,9 @@ pub async fn measure(arguments: &Arguments) -> Result<Report, Failure> {
         place.restart(&mut brokers, 1)?;
     }
 
-    gateways[0].deploy(WAITING, partitions).await?;
+    clients.deploy(WAITING, partitions).await?;
     fill_with(
-        &gateways[0],
+        &clients,
         arguments.waiting,
         (order::variables, order::BYTES),
         &mut report,
@@ -96,45 +135,49 @@ pub async fn measure(arguments: &Arguments) -> Result<Report, Failure> {
 }
 
 /// The median of five searches of each kind. Each must find something.
-async fn search(rest: &Rest, key: i64, orders: u64, report: &mut Report) -> Result<(), Failure> {
+async fn search(rest: &Rest, orders: u64, report: &mut Report) -> Result<(), Failure> {
+    let first = async |request: Value| {
+        let answer = rest.call("/process-instances/search", request.to_string());
+        let answer = answer.await.map_err(Failure::call("search"))?;
+        let answer: Value = serde_json::from_slice(&answer).unwrap_or_default();
+        match &answer["items"][0]["processInstanceKey"] {
+            Value::Null => Err(Failure::Program(format!(
+                "a search has found nothing: {request}"
+            ))),
+            key => Ok(key.clone()),
+        }
+    };
     let with =
         |value: Value| json!({"filter": {"variables": [{"name": "reference3", "value": value}]}});
-    let kinds: [(&str, &dyn Fn(String) -> Value); 5] = [
+    type Request<'a> = &'a dyn Fn(&str, &Value) -> Value;
+    let kinds: [(&str, Request<'_>); 5] = [
+        ("by a variable's value", &|text, _| {
+            with(json!(format!("\"{text}\"")))
+        }),
+        ("by 16 characters of it", &|text, _| {
+            with(json!({"$like": format!("*{}*", &text[10..26])}))
+        }),
+        ("by 8 characters of it", &|text, _| {
+            with(json!({"$like": format!("*{}*", &text[10..18])}))
+        }),
         (
             "by key",
-            &|_| json!({"filter": {"processInstanceKey": key.to_string()}}),
+            &|_, key| json!({"filter": {"processInstanceKey": key}}),
         ),
         (
             "for the newest",
-            &|_| json!({"sort": [{"field": "startDate", "order": "DESC"}]}),
+            &|_, _| json!({"sort": [{"field": "startDate", "order": "DESC"}]}),
         ),
-        ("by a variable's value", &|text| {
-            with(json!(format!("\"{text}\"")))
-        }),
-        ("by 16 characters of it", &|text| {
-            with(json!({"$like": format!("*{}*", &text[10..26])}))
-        }),
-        ("by 8 characters of it", &|text| {
-            with(json!({"$like": format!("*{}*", &text[10..18])}))
-        }),
     ];
+    // Each search for an order finds the key for the next one.
+    let mut sought =
+        [0, 1, 2, 3, 4].map(|fifth| (order::reference(fifth * orders / 5, 3), Value::Null));
     for (name, request) in kinds {
         let mut times = Vec::new();
-        for order in (0..5).map(|fifth| fifth * orders / 5) {
-            let (body, begun) = (
-                request(order::reference(order, 3)).to_string(),
-                Instant::now(),
-            );
-            let answer = rest
-                .call("/process-instances/search", body)
-                .await
-                .map_err(Failure::call("search"))?;
+        for (text, key) in &mut sought {
+            let begun = Instant::now();
+            *key = first(request(text, key)).await?;
             times.push(begun.elapsed());
-            if serde_json::from_slice::<Value>(&answer).unwrap_or_default()["items"][0].is_null() {
-                return Err(Failure::Program(format!(
-                    "a search {name} has not found order {order}"
-                )));
-            }
         }
         times.sort();
         report.add_time(format!("search {name}"), times[2]);

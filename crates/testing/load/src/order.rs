@@ -17,10 +17,29 @@ const PROCESS: &str = "order";
 const TASKS: u64 = 10;
 /// The size of an order's variables.
 pub const BYTES: usize = 10_000;
-/// Most of them wait for their timer.
-const RUNNING_MAX: u32 = 12_000;
+/// Orders that run at once, apart from those that wait for their timer.
+const BUSY_MAX: u32 = 2_000;
+/// The rate for which there is room at the timer.
+const RATE_MAX: u32 = 1_000;
 /// If no order ends for so long, the run has failed.
 const PATIENCE: Duration = Duration::from_mins(10);
+
+/// What a run can vary without changing the history that an order leaves.
+#[derive(Debug, Clone, Copy)]
+pub struct Pace {
+    /// How long an order waits after its sixth task.
+    pub timer_seconds: u32,
+    /// Whether workers fetch all variables, or only the order's id.
+    pub fetches_all: bool,
+}
+
+impl Pace {
+    /// The workload as it is defined.
+    pub const REALISTIC: Pace = Pace {
+        timer_seconds: 16,
+        fetches_all: true,
+    };
+}
 
 fn random(seed: impl Hash) -> u64 {
     BuildHasherDefault::<DefaultHasher>::default().hash_one(seed)
@@ -77,8 +96,8 @@ pub fn variables(order: u64, bytes: usize) -> String {
     }
 }
 
-fn model() -> String {
-    let timer = |time| {
+fn model(pace: Pace) -> String {
+    let timer = |time: &str| {
         format!("<timerEventDefinition><timeDuration>{time}</timeDuration></timerEventDefinition>")
     };
     let task = |number| {
@@ -97,7 +116,7 @@ fn model() -> String {
             "wait".into(),
             format!(
                 r#"<intermediateCatchEvent id="wait">{}</intermediateCatchEvent>"#,
-                timer("PT16S")
+                timer(&format!("PT{}S", pace.timer_seconds))
             ),
         ),
     );
@@ -131,22 +150,28 @@ async fn insist<T, F: Future<Output = Result<T, Status>>>(
     }
 }
 
-/// Runs orders to their end, as fast as the brokers allow. Returns the key of an early one.
-pub async fn run(gateways: &[Clients], partitions: u32, orders: u64) -> Result<i64, Failure> {
+/// Runs orders to their end, as fast as the brokers allow.
+pub async fn run(
+    gateways: &[Clients],
+    partitions: u32,
+    orders: u64,
+    pace: Pace,
+) -> Result<(), Failure> {
+    let running_max = BUSY_MAX + RATE_MAX * pace.timer_seconds;
     let resource = proto::Resource {
         name: "order.bpmn".to_owned(),
-        content: model().into_bytes(),
+        content: model(pace).into_bytes(),
     };
     gateways[0]
         .deploy_all(PROCESS, vec![resource], partitions)
         .await?;
     let (places, mut workers) = (
-        Arc::new(Semaphore::new(RUNNING_MAX as usize)),
+        Arc::new(Semaphore::new(running_max as usize)),
         JoinSet::new(),
     );
     let at = |turn: u64| gateways[turn as usize % gateways.len()].clone();
     for task in 0..TASKS {
-        workers.spawn(work(at(task), task, Arc::clone(&places)));
+        workers.spawn(work(at(task), task, pace, Arc::clone(&places)));
     }
     let take = async |count| match tokio::time::timeout(PATIENCE, places.acquire_many(count)).await
     {
@@ -158,7 +183,7 @@ pub async fn run(gateways: &[Clients], partitions: u32, orders: u64) -> Result<i
             "orders have not ended within {PATIENCE:?}"
         ))),
     };
-    let (mut calls, mut first) = (JoinSet::new(), None);
+    let mut calls = JoinSet::new();
     for order in 0..orders {
         take(1).await?;
         let (clients, variables) = (at(order), variables(order, BYTES));
@@ -168,25 +193,24 @@ pub async fn run(gateways: &[Clients], partitions: u32, orders: u64) -> Result<i
                 .map_err(Failure::call("CreateProcessInstance"))
         });
         while calls.len() >= if order + 1 == orders { 1 } else { AT_ONCE } {
-            let key = joined(calls.join_next().await)?;
-            first = first.or(key);
+            joined(calls.join_next().await)?;
         }
         if order % 20_000 == 19_999 {
             eprintln!("  {} of {orders} orders", order + 1);
         }
     }
-    take(RUNNING_MAX).await?;
-    Ok(first.unwrap_or_default())
+    take(running_max).await
 }
 
-/// The worker of one task. It fetches all variables, and adds a short one.
-async fn work(clients: Clients, task: u64, places: Arc<Semaphore>) {
+/// The worker of one task. It adds a short variable.
+async fn work(clients: Clients, task: u64, pace: Pace, places: Arc<Semaphore>) {
     let request = proto::ActivateJobsRequest {
         r#type: format!("task{task}"),
         worker: "load".to_owned(),
         timeout: 120_000,
         max_jobs_to_activate: 64,
         request_timeout: 10_000,
+        fetch_variable: Vec::from_iter((!pace.fetches_all).then(|| "orderId".to_owned())),
         ..Default::default()
     };
     loop {

@@ -11,10 +11,16 @@ use crate::clients::Clients;
 use crate::content::WAITING;
 use crate::failure::Failure;
 use crate::fill::{fill_with, settle};
+use crate::order::Pace;
 use crate::report::Report;
 use crate::{BrokerArguments, order, restore};
 
 const VARIABLE_BYTES: usize = 5_000;
+/// A timer would take the same time on a slow broker, and so hide a part of the difference.
+const UNDELAYED: Pace = Pace {
+    timer_seconds: 0,
+    ..Pace::REALISTIC
+};
 
 #[derive(Debug, Clone, Args)]
 pub struct Arguments {
@@ -24,7 +30,7 @@ pub struct Arguments {
     #[arg(long, default_value_t = 300_000)]
     instances: u64,
     /// Orders that are run before and beside them
-    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, default_value_t = 20_000, value_parser = clap::value_parser!(u64).range(1..))]
     orders: u64,
 }
 
@@ -39,7 +45,7 @@ pub async fn measure(arguments: &Arguments) -> Result<Report, Failure> {
     };
     let rate = async |place: &Place| {
         let (clients, begun) = (Clients::connect(&place.gateway()).await?, Instant::now());
-        order::run(&[clients], partitions, arguments.orders).await?;
+        order::run(&[clients], partitions, arguments.orders, UNDELAYED).await?;
         Ok::<_, Failure>(arguments.orders as f64 / begun.elapsed().as_secs_f64())
     };
     let (place, broker) = start()?;
