@@ -95,7 +95,7 @@ kinds! {
     IndexBehind, "INDEX_BEHIND", Warning,
         "Check the index's disk and the broker's log, or add CPUs.";
     IndexFailing, "INDEX_FAILING", Warning,
-        "Check the index's volume and its free space. It tries again by itself; searches lack new work meanwhile.";
+        "Check the index's volume and its free space, or start the replica whose index it awaits. It tries again by itself; searches lack new work meanwhile.";
     HistoryShort, "HISTORY_SHORT", Warning,
         "Provide that, or lower zeebe.broker.index.retention.minimumAge. The PostgreSQL and OpenSearch exporters can keep a longer history.";
     ErasureDelayed, "ERASURE_DELAYED", Notice,
@@ -111,7 +111,7 @@ kinds! {
     HistoryTransfer, "HISTORY_TRANSFER", Notice,
         "Keep the other replicas running, and their volumes. They answer searches meanwhile.";
     HistoryLost, "HISTORY_LOST", Notice,
-        "If another replica lacks this condition, stop this broker and delete that partition's folder in its index directory. Otherwise only earlier backups have that history; on a standby, repair them and start it with empty volumes.";
+        "If another replica of that partition reports neither this nor HISTORY_TRANSFER, stop this broker and delete the partition's folder in its index directory. Otherwise only earlier backups have that history; on a standby, see 'skep standby status'.";
     ArchiveBehind, "ARCHIVE_BEHIND", Warning,
         "Check the backup store's latency and bandwidth, or offer less new work.";
     ChannelBehind, "CHANNEL_BEHIND", Warning,

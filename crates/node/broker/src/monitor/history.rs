@@ -18,7 +18,8 @@ pub fn of_history(indexes: &[Usage]) -> Vec<(Kind, String)> {
     shortfall.into_iter().chain(truncated).chain(lost).collect()
 }
 
-fn loss(usage: &Usage) -> Option<String> {
+/// What an index lacks since it was rebuilt.
+pub fn loss(usage: &Usage) -> Option<String> {
     let (id, time) = (usage.partition, shown(usage.lost_until?.unsigned_abs()));
     Some(format!(
         "The index of partition {id} was rebuilt. Searches and new backups lack the instances that had ended by {time}"

@@ -20,6 +20,7 @@ use skep_system::clock::now_ms;
 use skep_system::disk::space;
 
 use super::node::Standby;
+use crate::monitor::history::loss;
 
 const REFUSAL: &str =
     "This cluster is a standby, and only its primary offers this operation. Ask the active site";
@@ -30,6 +31,8 @@ const KEPT: &str = "The newest archived users and rights are kept; --restore-ide
 const RESTORED: &str =
     "Users, passwords and rights also return to their state at the restore point";
 const UNARCHIVED: &str = "Revocations and password changes that have not reached this standby through the archive are missing: repeat the recent ones after the promotion";
+
+const RELOAD: &str = "If the primary has that history, take a backup there, check it with 'skep backup verify --repair', and start this standby with empty volumes";
 
 impl Admin for Standby {
     fn execute(&self, request: Request) -> BoxFuture<'_, Reply<Response>> {
@@ -48,7 +51,9 @@ impl Standby {
             }
             Request::Switchover(request) => {
                 self.require_protection()?;
-                Response::Switchover(site.switchover(request).await?)
+                let mut report = site.switchover(request).await?;
+                report.notes.extend(self.lost_history());
+                Response::Switchover(report)
             }
             Request::StandbyStep(request) => {
                 self.require_protection()?;
@@ -113,7 +118,15 @@ impl Standby {
         report.notes.extend(notes.map(|(_, note)| note.to_owned()));
         report.notes.extend(self.data.identity_problem());
         report.notes.extend(fork);
+        report.notes.extend(self.lost_history());
         Ok(report)
+    }
+
+    /// The primary may still have what these indexes lack, and a role change gives that up.
+    fn lost_history(&self) -> Vec<String> {
+        let usage = self.usage();
+        let causes = usage.iter().filter_map(loss);
+        causes.map(|cause| format!("{cause}. {RELOAD}")).collect()
     }
 
     async fn answer_from_store(&self, request: Request) -> Reply<Response> {
@@ -188,7 +201,7 @@ impl Standby {
             lease_ms: lease_ms.filter(|lease| *lease > 0),
             following: Some(following),
             change: self.site.change(),
-            problems: self.problems(),
+            problems: [self.problems(), self.lost_history()].concat(),
         }
     }
 

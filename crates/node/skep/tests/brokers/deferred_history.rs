@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
 use std::os::unix::fs::MetadataExt as _;
+use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
@@ -51,6 +52,17 @@ fn assert_complete(found: &Value, total: u64) {
 fn restore_without_history(place: &Place) {
     place.lose_data();
     place.skep(&["restore", "offline", "--backupId=1", "--defer-history"]);
+}
+
+/// Returns its path, and what it contained.
+fn damage_largest_chunk(place: &Place) -> (PathBuf, Vec<u8>) {
+    let chunks = backup_files(place, "chunks").into_iter();
+    let largest = chunks
+        .max_by_key(|it| it.metadata().unwrap().len())
+        .unwrap();
+    let intact = std::fs::read(&largest).unwrap();
+    std::fs::write(&largest, "?").unwrap();
+    (largest, intact)
 }
 
 #[test]
@@ -124,12 +136,7 @@ fn damaged_segment_is_reported_until_it_is_repaired_or_discarded() {
     let expected = everything(port);
     broker.kill();
     restore_without_history(&place);
-    let chunks = backup_files(&place, "chunks").into_iter();
-    let largest = chunks
-        .max_by_key(|it| it.metadata().unwrap().len())
-        .unwrap();
-    let intact = std::fs::read(&largest).unwrap();
-    std::fs::write(&largest, "?").unwrap();
+    let (largest, intact) = damage_largest_chunk(&place);
     let mut broker = place.start();
     await_health(
         &place,
@@ -181,12 +188,7 @@ fn damaged_segment_costs_a_whole_restore_only_its_own_history() {
     let expected = everything(port);
     broker.kill();
     place.lose_data();
-    let chunks = backup_files(&place, "chunks").into_iter();
-    let largest = chunks
-        .max_by_key(|it| it.metadata().unwrap().len())
-        .unwrap();
-    let intact = std::fs::read(&largest).unwrap();
-    std::fs::write(&largest, "?").unwrap();
+    let (largest, intact) = damage_largest_chunk(&place);
     place.skep(&["restore", "offline", "--backupId=1"]);
     let mut broker = place.start();
     await_health(&place, "some history (segments left: 1)", true);

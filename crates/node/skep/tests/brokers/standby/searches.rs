@@ -94,6 +94,16 @@ fn index_begins_from_the_state_if_the_backup_has_none() {
     end_two(first);
     await_instances(second, "ACTIVE", 1);
     await_instances(second, "TERMINATED", 2);
+    await_caught_up(&b);
+    for command in ["status", "switchover --dry-run", "promote --dry-run"] {
+        let said = second.skep(&Vec::from_iter(
+            ["standby"].into_iter().chain(command.split(' ')),
+        ));
+        assert!(
+            said.contains("partition 1 was rebuilt"),
+            "{command}: {said}"
+        );
+    }
     let variables = search(second, "variables", r#"{"filter": {"name": "text"}}"#);
     let is_hidden = |one: &&Value| one["value"].as_str().unwrap().contains("***");
     assert_eq!(
