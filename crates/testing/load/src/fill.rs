@@ -17,7 +17,7 @@ pub const AT_ONCE: usize = 64;
 const RESTS: Duration = Duration::from_secs(20);
 const RESTING_SHARE: f64 = 0.03;
 /// After this time a busy broker is measured anyway, and the report says so.
-const RESTS_WITHIN: Duration = Duration::from_secs(600);
+const RESTS_WITHIN: Duration = Duration::from_hours(1);
 
 /// Starts waiting instances, each with a document of about `bytes` bytes. Returns their keys in the
 /// order of their start.
