@@ -12,17 +12,12 @@ use crate::content::WAITING;
 use crate::directory::bytes_below;
 use crate::failure::Failure;
 use crate::fill::{fill_with, settle};
-use crate::order::Pace;
 use crate::report::Report;
 use crate::rest::Rest;
-use crate::{BrokerArguments, failover, order};
+use crate::{BrokerArguments, copies, failover, order};
 
 /// An index flushes, seals, and deletes the sources, each once a minute.
 const SEALING: Duration = Duration::from_mins(3);
-const FAST: Pace = Pace {
-    timer_seconds: 0,
-    fetches_all: false,
-};
 
 #[derive(Debug, Clone, Args)]
 pub struct Arguments {
@@ -34,39 +29,48 @@ pub struct Arguments {
     /// Instances that wait during the restore
     #[arg(long, default_value_t = 10_000)]
     waiting: u64,
-    /// Make the same history sooner: timers do not wait, and workers fetch one variable
-    #[arg(long)]
-    fast_fill: bool,
+    /// Run only one in so many orders, and copy its rows in the index, over the past four weeks
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
+    copies: u64,
     /// Keep the history in this directory, and begin with it the next time
     #[arg(long, value_name = "DIR", conflicts_with = "brokers")]
     state: Option<PathBuf>,
 }
 
+impl Arguments {
+    /// The orders that are not copies.
+    const fn run(&self) -> u64 {
+        self.orders.div_ceil(self.copies)
+    }
+}
+
 /// Runs the orders, until their history is sealed.
 async fn fill(arguments: &Arguments, place: &Place, report: &mut Report) -> Result<(), Failure> {
-    let (brokers, _) = place.start()?;
+    let (mut brokers, _) = place.start()?;
     let mut gateways = Vec::new();
     for broker in 0..brokers.count() {
         gateways.push(Clients::connect(&place.gateway_of(broker)).await?);
     }
-    let pace = if arguments.fast_fill {
-        FAST
-    } else {
-        Pace::REALISTIC
-    };
-    order::run(
-        &gateways,
-        arguments.broker.partitions,
-        arguments.orders,
-        pace,
-    )
-    .await?;
+    let (partitions, run) = (arguments.broker.partitions, arguments.run());
+    order::run(&gateways, partitions, run, order::TIMER_SECONDS).await?;
+    if arguments.copies > 1 {
+        // So that all replicas have the same rows.
+        settle(&brokers, report).await?;
+        let mut numbers = 0..brokers.count();
+        numbers.clone().try_for_each(|it| brokers.stop_one(it))?;
+        numbers.try_for_each(|number| {
+            let data = place.file(&format!("data-{number}"));
+            copies::multiply(&data, partitions, run, arguments.copies)
+        })?;
+        (brokers, _) = place.start()?;
+    }
     tokio::time::sleep(SEALING).await;
     settle(&brokers, report).await?;
-    report.add_time(
-        "CPU time of an order",
-        brokers.cpu()?.div_f64(arguments.orders as f64),
-    );
+    let name = match arguments.copies {
+        1 => "CPU time of an order",
+        _ => "CPU time to seal an order",
+    };
+    report.add_time(name, brokers.cpu()?.div_f64(arguments.orders as f64));
     report.add("peak memory until then", brokers.peak_memory()?, "MB");
     brokers.kill()?;
     let state = arguments.state.as_ref();

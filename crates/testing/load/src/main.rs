@@ -17,6 +17,7 @@ mod broker;
 mod chart;
 mod clients;
 mod content;
+mod copies;
 mod directory;
 mod exporters;
 mod failover;

@@ -24,22 +24,8 @@ const RATE_MAX: u32 = 1_000;
 /// If no order ends for so long, the run has failed.
 const PATIENCE: Duration = Duration::from_mins(10);
 
-/// What a run can vary without changing the history that an order leaves.
-#[derive(Debug, Clone, Copy)]
-pub struct Pace {
-    /// How long an order waits after its sixth task.
-    pub timer_seconds: u32,
-    /// Whether workers fetch all variables, or only the order's id.
-    pub fetches_all: bool,
-}
-
-impl Pace {
-    /// The workload as it is defined.
-    pub const REALISTIC: Pace = Pace {
-        timer_seconds: 16,
-        fetches_all: true,
-    };
-}
+/// How long an order waits after its sixth task, as the workload is defined.
+pub const TIMER_SECONDS: u32 = 16;
 
 fn random(seed: impl Hash) -> u64 {
     BuildHasherDefault::<DefaultHasher>::default().hash_one(seed)
@@ -59,6 +45,11 @@ pub fn reference(order: u64, index: u8) -> String {
     [0, 1, 2_u8]
         .map(|part| format!("{:012x}", random((order, index, part)) >> 16))
         .concat()
+}
+
+/// The JSON value that a worker adds.
+pub fn result(seed: i64) -> String {
+    format!(r#""{:08x}""#, random(seed) as u32)
 }
 
 /// The variables of an order, of about so many bytes.
@@ -96,7 +87,7 @@ pub fn variables(order: u64, bytes: usize) -> String {
     }
 }
 
-fn model(pace: Pace) -> String {
+fn model(timer_seconds: u32) -> String {
     let timer = |time: &str| {
         format!("<timerEventDefinition><timeDuration>{time}</timeDuration></timerEventDefinition>")
     };
@@ -116,7 +107,7 @@ fn model(pace: Pace) -> String {
             "wait".into(),
             format!(
                 r#"<intermediateCatchEvent id="wait">{}</intermediateCatchEvent>"#,
-                timer(&format!("PT{}S", pace.timer_seconds))
+                timer(&format!("PT{timer_seconds}S"))
             ),
         ),
     );
@@ -155,12 +146,12 @@ pub async fn run(
     gateways: &[Clients],
     partitions: u32,
     orders: u64,
-    pace: Pace,
+    timer_seconds: u32,
 ) -> Result<(), Failure> {
-    let running_max = BUSY_MAX + RATE_MAX * pace.timer_seconds;
+    let running_max = BUSY_MAX + RATE_MAX * timer_seconds;
     let resource = proto::Resource {
         name: "order.bpmn".to_owned(),
-        content: model(pace).into_bytes(),
+        content: model(timer_seconds).into_bytes(),
     };
     gateways[0]
         .deploy_all(PROCESS, vec![resource], partitions)
@@ -171,7 +162,7 @@ pub async fn run(
     );
     let at = |turn: u64| gateways[turn as usize % gateways.len()].clone();
     for task in 0..TASKS {
-        workers.spawn(work(at(task), task, pace, Arc::clone(&places)));
+        workers.spawn(work(at(task), task, Arc::clone(&places)));
     }
     let take = async |count| match tokio::time::timeout(PATIENCE, places.acquire_many(count)).await
     {
@@ -203,14 +194,13 @@ pub async fn run(
 }
 
 /// The worker of one task. It adds a short variable.
-async fn work(clients: Clients, task: u64, pace: Pace, places: Arc<Semaphore>) {
+async fn work(clients: Clients, task: u64, places: Arc<Semaphore>) {
     let request = proto::ActivateJobsRequest {
         r#type: format!("task{task}"),
         worker: "load".to_owned(),
         timeout: 120_000,
         max_jobs_to_activate: 64,
         request_timeout: 10_000,
-        fetch_variable: Vec::from_iter((!pace.fetches_all).then(|| "orderId".to_owned())),
         ..Default::default()
     };
     loop {
@@ -245,7 +235,7 @@ async fn complete(clients: Clients, task: u64, job: proto::ActivatedJob) -> Resu
     }
     let request = proto::CompleteJobRequest {
         job_key: job.key,
-        variables: format!(r#"{{"result{task}":"{:08x}"}}"#, random(job.key) as u32),
+        variables: format!(r#"{{"result{task}":{}}}"#, result(job.key)),
         ..Default::default()
     };
     let call = |mut gateway: Gateway, request| async move { gateway.complete_job(request).await };

@@ -11,16 +11,12 @@ use crate::clients::Clients;
 use crate::content::WAITING;
 use crate::failure::Failure;
 use crate::fill::{fill_with, settle};
-use crate::order::Pace;
 use crate::report::Report;
 use crate::{BrokerArguments, order, restore};
 
 const VARIABLE_BYTES: usize = 5_000;
 /// A timer would take the same time on a slow broker, and so hide a part of the difference.
-const UNDELAYED: Pace = Pace {
-    timer_seconds: 0,
-    ..Pace::REALISTIC
-};
+const TIMER_SECONDS: u32 = 0;
 
 #[derive(Debug, Clone, Args)]
 pub struct Arguments {
@@ -45,7 +41,7 @@ pub async fn measure(arguments: &Arguments) -> Result<Report, Failure> {
     };
     let rate = async |place: &Place| {
         let (clients, begun) = (Clients::connect(&place.gateway()).await?, Instant::now());
-        order::run(&[clients], partitions, arguments.orders, UNDELAYED).await?;
+        order::run(&[clients], partitions, arguments.orders, TIMER_SECONDS).await?;
         Ok::<_, Failure>(arguments.orders as f64 / begun.elapsed().as_secs_f64())
     };
     let (place, broker) = start()?;
