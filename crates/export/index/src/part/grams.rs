@@ -31,47 +31,42 @@ const LOOKED_UP: usize = 24;
 
 const _: () = assert!(SECTION.is_multiple_of(8) && SECTION >= MANY_BLOCKS);
 
-/// The bits of one block of texts.
-type Bits = [u64; BITS / 64];
+/// Eight blocks of texts: for each bit, those that have it.
+type Octet = Box<[u8; BITS]>;
 
 /// Collects the grams of a dictionary.
 #[derive(Debug, Default)]
 pub struct Grams {
-    /// Of the blocks since the last section; the last one is being filled.
-    blocks: Vec<Bits>,
-    is_filling: bool,
+    /// Of the blocks since the last section.
+    octets: Vec<Octet>,
+    /// Number of those that have ended.
+    blocks: usize,
 }
 
 impl Grams {
     /// Adds a text to the current block. Its first `known` bytes are those of a text before.
     pub fn add(&mut self, text: &str, known: usize, is_segment: bool) {
-        if !self.is_filling {
-            self.blocks.push([0; BITS / 64]);
-            self.is_filling = true;
+        if self.octets.len() == self.blocks / 8 {
+            self.octets.push(Box::new([0; BITS]));
         }
-        let Some(bits) = self.blocks.last_mut() else {
-            return;
-        };
-        let mut set = |bit: usize| bits[bit / 64] |= 1 << (bit % 64);
+        let (octet, block) = (&mut self.octets[self.blocks / 8], 1 << (self.blocks % 8));
         let text = text.as_bytes();
-        let from = known.saturating_sub(1);
-        text[from..]
-            .windows(2)
-            .for_each(|two| set(bit_of(two, is_segment)));
-        let from = known.saturating_sub(3);
-        text[from..]
-            .windows(4)
-            .for_each(|four| set(bit_of(four, is_segment)));
+        for two in text[known.saturating_sub(1)..].array_windows::<2>() {
+            octet[bit_of(two, is_segment)] |= block;
+        }
+        for four in text[known.saturating_sub(3)..].array_windows::<4>() {
+            octet[bit_of(four, is_segment)] |= block;
+        }
     }
 
-    /// Ends the current block.
+    /// Ends the current block, which has a text.
     pub fn end_block(
         &mut self,
         part: &mut PartWriter,
         column: &mut ColumnLayout,
     ) -> Result<(), IndexError> {
-        self.is_filling = false;
-        if self.blocks.len() == SECTION {
+        self.blocks += 1;
+        if self.blocks == SECTION {
             self.write(part, column)?;
         }
         Ok(())
@@ -83,8 +78,8 @@ impl Grams {
         part: &mut PartWriter,
         column: &mut ColumnLayout,
     ) -> Result<(), IndexError> {
-        let is_short = column.grams.is_empty() && self.blocks.len() < MANY_BLOCKS;
-        if self.blocks.is_empty() || is_short {
+        let is_short = column.grams.is_empty() && self.blocks < MANY_BLOCKS;
+        if self.blocks == 0 || is_short {
             return Ok(());
         }
         self.write(part, column)
@@ -95,33 +90,32 @@ impl Grams {
         part: &mut PartWriter,
         column: &mut ColumnLayout,
     ) -> Result<(), IndexError> {
-        let width = self.blocks.len().div_ceil(8);
-        let mut bytes = vec![0; BLOCK_BITS * width];
+        let Grams { octets, blocks } = std::mem::take(self);
+        assert_eq!(octets.len(), blocks.div_ceil(8), "each block has a text");
+        let mut bytes = Vec::with_capacity(BLOCK_BITS * octets.len());
         for first in (0..BITS).step_by(BLOCK_BITS) {
-            bytes.fill(0);
-            for (index, bits) in self.blocks.iter().enumerate() {
-                for (bit, of_bit) in bytes.chunks_mut(width).enumerate() {
-                    let bit = first + bit;
-                    let is_set = (bits[bit / 64] >> (bit % 64)) as u8 & 1;
-                    of_bit[index / 8] |= is_set << (index % 8);
-                }
+            bytes.clear();
+            for bit in first..first + BLOCK_BITS {
+                bytes.extend(octets.iter().map(|octet| octet[bit]));
             }
             column.grams.push(part.block(&bytes, 0, Summary::of(&[]))?);
         }
-        self.blocks.clear();
         Ok(())
     }
 }
 
 /// The bit of a gram. Every pattern also reads the blocks that may have an escape, so in a segment,
 /// where most bits are set, that has a bit of its own.
+#[inline]
 fn bit_of(gram: &[u8], is_segment: bool) -> usize {
     if is_segment && gram == br"\u" {
         return 0;
     }
-    let number = gram.iter().fold(gram.len() as u64, |number, byte| {
-        number << 8 | u64::from(*byte)
-    });
+    let number = match *gram {
+        [a, b] => 2 << 16 | u64::from(u16::from_be_bytes([a, b])),
+        [a, b, c, d] => 4 << 32 | u64::from(u32::from_be_bytes([a, b, c, d])),
+        _ => unreachable!("a gram has two or four bytes"),
+    };
     let hash = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     ((hash >> (64 - BITS.ilog2())) as usize).max(usize::from(is_segment))
 }

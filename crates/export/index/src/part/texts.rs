@@ -1,5 +1,7 @@
 //! Blocks of texts: a stretch of a column's dictionary, in which all texts are sorted by bytes.
 
+use memchr::memmem::Finder;
+
 use crate::bytes::{Broken, Bytes, put_length};
 
 /// Texts that follow one another in a dictionary.
@@ -30,10 +32,10 @@ impl TextBlock {
 
     /// The texts that contain something, which is not empty.
     pub fn containing<'a>(&'a self, contained: &'a str) -> impl Iterator<Item = usize> + 'a {
-        let mut from = 0;
+        let (finder, mut from) = (Finder::new(contained), 0);
         std::iter::from_fn(move || {
             loop {
-                let start = from + self.bytes[from..].find(contained)?;
+                let start = from + finder.find(&self.bytes.as_bytes()[from..])?;
                 let index = self.ends.partition_point(|end| *end as usize <= start);
                 from = *self.ends.get(index)? as usize;
                 // Otherwise it is partly in the next text.
