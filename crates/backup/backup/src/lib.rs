@@ -102,7 +102,7 @@ pub use upload::base::{Base, BaseBackup, newest_base};
 pub use upload::compare::{Mismatch, compare_content, hash_content, hash_unless_stalled};
 pub use upload::dirty::DirtyChunks;
 pub use upload::index::ChunkIndex;
-pub use upload::index_files::{IndexFile, IndexFiles};
+pub use upload::index_files::{FileCheck, IndexFile, IndexFiles};
 pub use upload::notes::WriteNotes;
 pub use upload::partition::{
     UploadDraft, UploadOptions, UploadRequest, UploadStats, publish, upload_chunks,

@@ -107,7 +107,7 @@ kinds! {
     HistoryRestoring, "HISTORY_RESTORING", Notice,
         "Wait. Meanwhile, searches say that they are incomplete; deletions and the PostgreSQL exporter wait.";
     HistoryMissing, "HISTORY_MISSING", Warning,
-        "Remove that cause, or repair the backup; deletions and the PostgreSQL exporter wait. To give up what the store has lost, restart with zeebe.broker.index.discardMissingHistory=true.";
+        "Remove that cause, or repair the backup; deletions and the PostgreSQL exporter wait. To give up what no backup has, restart with zeebe.broker.index.discardMissingHistory=true.";
     HistoryTransfer, "HISTORY_TRANSFER", Notice,
         "Keep the other replicas running, and their volumes. They answer searches meanwhile.";
     HistoryLost, "HISTORY_LOST", Notice,

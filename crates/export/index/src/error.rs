@@ -8,8 +8,8 @@ use thiserror::Error;
 /// An error of the index. Only the first two concern the index as a whole.
 #[derive(Debug, Error)]
 pub enum IndexError {
-    /// A file has other content than was written. The index has to begin anew.
-    #[error("{} is damaged: {what}. The index is begun anew", path.display())]
+    /// A file has other content than was written. The index has to replace it, or begin anew.
+    #[error("{} is damaged: {what}", path.display())]
     Damaged {
         /// The file.
         path: PathBuf,

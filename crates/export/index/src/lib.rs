@@ -31,10 +31,10 @@ mod writer;
 pub use error::IndexError;
 pub use fold::Folder;
 pub use index::{Index, Statistics};
-pub use pending::defer_segments;
+pub use pending::{defer_damaged_segments, defer_segments};
 pub use pinned::{
     PinnedFile, link_segment, pin, pinned_files, pinned_mark, pinned_pending, seal_pinned,
-    segment_files,
+    segment_files, verify_file,
 };
 pub use retention::{Needs, Shortfall, Usage};
 pub use rows::{Row, Rows};

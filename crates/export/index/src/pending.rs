@@ -8,11 +8,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::path::Path;
-use std::sync::Arc;
 
+use skep_exporter::Mark;
 use skep_query::{Answer, Condition, Entity, Question, Test, Value};
 
-use crate::manifest::ListedPart;
+use crate::manifest::{ListedPart, Manifest};
 use crate::part::Part;
 use crate::pinned::{newest, part_name};
 use crate::retention::of_instances;
@@ -59,17 +59,51 @@ impl ListedPart {
 /// The directory needs only the manifest.
 pub fn defer_segments(directory: &Path, time: i64) -> Result<BTreeSet<String>, IndexError> {
     let (_, mut manifest) = newest(directory)?;
-    let is_settled = |part: &mut ListedPart| {
+    defer(&mut manifest, directory, |part| {
         part.segment
             .is_some_and(|it| it.span.last < time.saturating_sub(SETTLED_MS))
-    };
-    let settled = Vec::from_iter(manifest.parts.extract_if(.., is_settled));
-    if !settled.is_empty() {
-        manifest.pending.segments.extend(settled);
-        manifest.pending.position = Some(manifest.position);
-        manifest.write(directory)?;
-    }
+    })?;
     Ok(manifest.pending.names().into_iter().collect())
+}
+
+/// Lets a closed index open at a mark without its damaged or absent segments, and returns their names.
+/// Fails if another file is damaged.
+pub fn defer_damaged_segments(directory: &Path, mark: Mark) -> Result<Vec<String>, IndexError> {
+    let mut manifest = Manifest::read(directory, mark.0[0])?;
+    let mut damaged = Vec::new();
+    let arrived = manifest.pending.segments.iter();
+    let arrived = arrived.filter(|it| directory.join(it.name()).exists());
+    for part in arrived.chain(&manifest.parts) {
+        match Part::verify(&directory.join(part.name())) {
+            Ok(_) => {}
+            Err(_) if part.segment.is_some() => damaged.push(part.name()),
+            Err(error) => return Err(error),
+        }
+    }
+    // First the files: after a crash in between, their absence leads here again.
+    for path in damaged.iter().map(|name| directory.join(name)) {
+        if path.exists() {
+            std::fs::remove_file(&path).map_err(IndexError::file("remove", &path))?;
+        }
+    }
+    defer(&mut manifest, directory, |part| {
+        damaged.contains(&part.name())
+    })?;
+    Ok(damaged)
+}
+
+fn defer(
+    manifest: &mut Manifest,
+    directory: &Path,
+    is_deferred: impl FnMut(&mut ListedPart) -> bool,
+) -> Result<(), IndexError> {
+    let deferred = Vec::from_iter(manifest.parts.extract_if(.., is_deferred));
+    if deferred.is_empty() {
+        return Ok(());
+    }
+    manifest.pending.segments.extend(deferred);
+    manifest.pending.position = Some(manifest.position);
+    manifest.write(directory)
 }
 
 /// Adds the pending segments whose files are there.
@@ -94,8 +128,8 @@ pub fn attach(shared: &Shared, file: &Path) -> Result<(), IndexError> {
     let Some(listed) = find(&shared.lock().rows) else {
         return Ok(());
     };
-    // A file that cannot be opened would take the whole index with it at the next start.
-    Part::open(file, listed.number, Arc::clone(&shared.cache))?;
+    // A damaged file would only become pending again.
+    Part::verify(file)?;
     File::open(file)
         .and_then(|it| it.sync_all())
         .map_err(IndexError::file("sync", file))?;
@@ -112,6 +146,7 @@ pub fn discard(shared: &Shared) {
     let mut state = shared.lock();
     let pending = std::mem::take(&mut state.rows.pending);
     state.coverage.complete_after = state.coverage.complete_after.max(pending.position);
+    state.coverage.lost_until = Some(shared.settings.clock.now_ms());
     state.rows.set_changed(true);
 }
 

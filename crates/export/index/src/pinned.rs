@@ -167,7 +167,16 @@ pub fn link_segment(segments: &BTreeMap<u128, PathBuf>, to: &Path) -> bool {
     let Some(from) = digest.and_then(|digest| segments.get(&digest)) else {
         return false;
     };
-    Part::verify(from) == digest && skep_system::durable::link_or_copy(from, to).is_ok()
+    Part::verify(from).ok() == digest && skep_system::durable::link_or_copy(from, to).is_ok()
+}
+
+/// Checks all bytes of a part. A manifest is checked whenever it is read.
+pub fn verify_file(path: &Path) -> Result<(), IndexError> {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    match name.starts_with("part-") {
+        true => Part::verify(path).map(drop),
+        false => Ok(()),
+    }
 }
 
 /// The last manifest in a directory.

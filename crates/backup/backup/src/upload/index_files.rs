@@ -7,9 +7,11 @@
 //! **Invariant**: the state's backup never depends on them. If they cannot be read or stored, the
 //! manifest goes without them.
 
+use std::fmt;
 use std::fs::File;
 use std::io::{self, Seek as _, SeekFrom};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
 
 use skep_governor::read_in_pieces;
 
@@ -22,13 +24,24 @@ use crate::limits::INDEX_PIECE_BYTES;
 /// Length of a file's id, with which the keys of its pieces begin.
 const ID_BYTES: usize = 32;
 
+/// Says what is wrong with a file. It blocks.
+pub type FileCheck = Arc<dyn Fn(&Path) -> Result<(), String> + Send + Sync>;
+
 /// A file that never changes.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct IndexFile {
     name: String,
     path: PathBuf,
     bytes: u64,
     id: [u8; ID_BYTES],
+    check: Option<FileCheck>,
+    checked: OnceLock<Result<(), String>>,
+}
+
+impl fmt::Debug for IndexFile {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.path.fmt(formatter)
+    }
 }
 
 impl IndexFile {
@@ -40,6 +53,18 @@ impl IndexFile {
             bytes,
             id: *blake3::hash(summary).as_bytes(),
             path,
+            check: None,
+            checked: OnceLock::new(),
+        }
+    }
+
+    /// Has the file checked before a piece is read. The hashes of chunks only protect what was read,
+    /// so damage on the disk would otherwise become a sound backup.
+    #[must_use]
+    pub fn with_check(self, check: FileCheck) -> Self {
+        Self {
+            check: Some(check),
+            ..self
         }
     }
 
@@ -96,6 +121,10 @@ impl IndexFiles {
         let piece = u32::from_be_bytes(piece.try_into().map_err(|_| gone())?);
         let file = self.files.iter().find(|file| file.id == id);
         let file = file.ok_or_else(gone)?;
+        if let Some(check) = &file.check {
+            let checked = file.checked.get_or_init(|| check(&file.path));
+            checked.clone().map_err(|detail| ContentError { detail })?;
+        }
         let value = file.read(piece).map_err(|error| ContentError {
             detail: format!("{}: {error}", file.path.display()),
         })?;

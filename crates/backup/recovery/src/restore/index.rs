@@ -46,23 +46,31 @@ impl GivenIndex<'_> {
         let partition = self.manifest.identity.partition;
         let backup = self.manifest.identity.backup_id;
         let directory = given_index(staging, partition.0);
+        let time = self.manifest.restored_time_ms().cast_signed();
         let mut restored = match self.stored {
             Some(stored) if self.defers_history => {
-                self.fill_recent(stored, &directory, store, options).await
+                self.fill_from(time, stored, &directory, store, options)
+                    .await
             }
             Some(stored) => restore_index(store, partition, stored, &directory, options).await,
             None => std::fs::create_dir_all(&directory).map_err(|error| failed(partition, &error)),
         };
         let mut note = None;
-        if let (Err(RestoreError::ChunkDamaged { path, kind, .. }), Some(stored), false) =
-            (&restored, self.stored, self.defers_history)
-        {
-            // The running broker restores segments one by one, so the damage costs only its own.
+        // The running broker restores segments one by one, so the damage costs only its own. The newest
+        // ones are left to it last, since later records may still change them.
+        for &from in &[time, i64::MAX][usize::from(self.defers_history)..] {
+            let (Err(RestoreError::ChunkDamaged { path, kind, .. }), Some(stored)) =
+                (&restored, self.stored)
+            else {
+                break;
+            };
             note = Some(format!(
                 "partition {partition}: {path} is {kind}. The state is complete. The broker restores the history while it runs, and reports the damaged part as HISTORY_MISSING until you run 'skep backup verify {backup} --repair'"
             ));
             given::remove(&directory).map_err(|error| failed(partition, &error))?;
-            restored = self.fill_recent(stored, &directory, store, options).await;
+            restored = self
+                .fill_from(from, stored, &directory, store, options)
+                .await;
         }
         let completed = match restored {
             Ok(()) => self.complete(directory.clone()).await,
@@ -90,8 +98,10 @@ impl GivenIndex<'_> {
         )))
     }
 
-    async fn fill_recent(
+    /// Restores all but the segments that had settled by a time.
+    async fn fill_from(
         &self,
+        time: i64,
         stored: &StoredIndex,
         directory: &Path,
         store: &BlobRef,
@@ -101,7 +111,7 @@ impl GivenIndex<'_> {
         let is_part = |name: &str| name.starts_with("part-");
         let manifest = stored.select(|file, _| !is_part(&file.name));
         restore_index(store, partition, &manifest, directory, options).await?;
-        let deferred = defer_segments(directory, self.manifest.restored_time_ms().cast_signed());
+        let deferred = defer_segments(directory, time);
         let deferred = deferred.map_err(|error| failed(partition, &error))?;
         let recent = stored.select(|file, _| is_part(&file.name) && !deferred.contains(&file.name));
         restore_index(store, partition, &recent, directory, options).await

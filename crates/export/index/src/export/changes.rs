@@ -24,7 +24,7 @@ pub struct Coverage {
     pub complete_after: Option<i64>,
     /// The time that stands for unknown dates, if the index began with a state.
     pub estimate: Option<i64>,
-    /// The time up to which it lacks ended instances, because it was rebuilt.
+    /// The time up to which it lacks ended instances, because it was rebuilt or has discarded some.
     pub lost_until: Option<i64>,
     /// Whether an earlier release wrote it last, so that timers, messages and job phases are missing.
     pub lacks_waits: bool,

@@ -147,33 +147,33 @@ impl Part {
     }
 
     /// Checks every block of a file, and returns its digest.
-    pub fn verify(path: &Path) -> Option<u128> {
-        let file = File::open(path).ok()?;
-        let (version, tables) = directory(&file, file.metadata().ok()?.len()).ok()?.ok()?;
+    pub fn verify(path: &Path) -> Result<u128, IndexError> {
+        let failed = || IndexError::file("read", path);
+        let damaged = |what| IndexError::damaged(path, what);
+        let file = File::open(path).map_err(failed())?;
+        let bytes = file.metadata().map_err(failed())?.len();
+        let (version, tables) = directory(&file, bytes)
+            .map_err(failed())?
+            .map_err(damaged)?;
         for table in &tables {
-            for block in table
-                .columns
-                .iter()
-                .flat_map(ColumnLayout::blocks)
-                .chain(&table.tallies)
-            {
+            let blocks = table.columns.iter().flat_map(ColumnLayout::blocks);
+            for block in blocks.chain(&table.tallies) {
                 skep_governor::give_way();
+                if block.offset.saturating_add(block.stored.into()) > bytes {
+                    return Err(damaged("a block is behind its end"));
+                }
                 // The checksum is of the stored bytes, so they need not be decompressed.
-                read_block(
-                    &file,
-                    version,
-                    &Block {
-                        length: block.stored,
-                        ..*block
-                    },
-                )
-                .ok()?
-                .ok()?;
+                let stored = Block {
+                    length: block.stored,
+                    ..*block
+                };
+                let read = read_block(&file, version, &stored).map_err(failed())?;
+                read.map_err(damaged)?;
             }
         }
         let mut directory = Vec::new();
         put_directory(&tables, &mut directory);
-        Some(digest(&directory))
+        Ok(digest(&directory))
     }
 
     /// Bytes of memory that it takes while it is open.

@@ -1,5 +1,6 @@
 //! An index that runs before its segments are restored.
 
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use skep_query::{Answer, Condition, Entity, Question};
@@ -8,7 +9,9 @@ use tempfile::TempDir;
 use super::search;
 use super::segments::{NOW, Replica, rows, sealed, time};
 use crate::retention::expire;
-use crate::{defer_segments, pin, pinned_files, pinned_pending};
+use crate::{
+    defer_damaged_segments, defer_segments, pin, pinned_files, pinned_pending, segment_files,
+};
 
 /// An index, and a directory with the segments that it lacks.
 fn deferred() -> (Replica, TempDir) {
@@ -22,6 +25,15 @@ fn deferred() -> (Replica, TempDir) {
     assert!(names.len() > 1 && !replica.segments().is_empty());
     replica.storage.open(Some(mark)).unwrap();
     (replica, away)
+}
+
+/// Changes a byte of a block, and returns the former content.
+fn damage(file: &Path) -> Vec<u8> {
+    let intact = std::fs::read(file).unwrap();
+    let mut changed = intact.clone();
+    changed[20] ^= 1;
+    std::fs::write(file, changed).unwrap();
+    intact
 }
 
 fn is_incomplete(replica: &Replica, entity: Entity, condition: Condition) -> bool {
@@ -99,6 +111,7 @@ fn expiry_and_exporters_wait_until_the_segments_are_discarded() {
     assert!(index.changes(Duration::ZERO).unwrap().is_none());
 
     index.discard_pending();
+    assert!(index.usage().lost_until.is_some());
     assert!(index.changes(Duration::ZERO).unwrap().is_some());
     assert!(!is_incomplete(
         &replica,
@@ -131,8 +144,38 @@ fn damaged_segment_stays_outside() {
     let (mark, index) = (replica.flush(), replica.storage.index());
     let names = index.pending();
     let file = away.path().join(&names[0]);
-    std::fs::write(&file, "?").unwrap();
+    damage(&file);
     index.attach(&file).unwrap_err();
     replica.storage.open(Some(mark)).unwrap();
     assert_eq!(index.pending(), names);
+}
+
+#[test]
+fn damaged_and_absent_segments_become_pending() {
+    let (mut replica, away) = (sealed(900), tempfile::tempdir().unwrap());
+    let (mark, expected) = (replica.flush(), rows(&replica.storage));
+    let directory = replica.directory.path();
+    assert!(defer_damaged_segments(directory, mark).unwrap().is_empty());
+    let files = Vec::from_iter(segment_files(directory).into_values().take(2));
+    for file in &files {
+        std::fs::write(away.path().join(file.file_name().unwrap()), damage(file)).unwrap();
+    }
+    std::fs::remove_file(&files[1]).unwrap();
+    let names = defer_damaged_segments(directory, mark).unwrap();
+    assert_eq!(names.len(), 2);
+    replica.storage.open(Some(mark)).unwrap();
+    assert!(is_incomplete(
+        &replica,
+        Entity::Variable,
+        Condition::everything()
+    ));
+
+    let index = replica.storage.index();
+    for name in &names {
+        index.attach(&away.path().join(name)).unwrap();
+    }
+    assert!(rows(&replica.storage) == expected);
+    // The manifest still lists it as pending.
+    damage(&directory.join(&names[0]));
+    assert_eq!(defer_damaged_segments(directory, mark).unwrap(), names[..1]);
 }

@@ -22,7 +22,7 @@ pub fn of_history(indexes: &[Usage]) -> Vec<(Kind, String)> {
 pub fn loss(usage: &Usage) -> Option<String> {
     let (id, time) = (usage.partition, shown(usage.lost_until?.unsigned_abs()));
     Some(format!(
-        "The index of partition {id} was rebuilt. Searches and new backups lack the instances that had ended by {time}"
+        "The index of partition {id} was rebuilt, or has discarded missing history. Searches and new backups lack instances that had ended by {time}"
     ))
 }
 

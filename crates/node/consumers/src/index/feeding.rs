@@ -16,7 +16,7 @@ use skep_exporter::{
     Election, ExportError, Exported, Exporter, Mark, PositionFile, Progress, Source, Worker,
 };
 use skep_index::given::{NotGiven, OtherIndexes};
-use skep_index::{Index, IndexWriter, Settings, given};
+use skep_index::{Index, IndexWriter, Settings, defer_damaged_segments, given};
 use skep_partition::{Bookkeeping, Event, FrozenContent, Inbox, LocalPosition, next_after};
 use skep_protocol::{
     BatchHeader, CheckpointId, CheckpointIntent, Intent, Need, PartitionId, Position, RecordType,
@@ -197,6 +197,10 @@ impl Feeding {
             drop(state);
             return self.feed_from(given, None);
         }
+        if anew && let Some(progress) = self.without_damaged_segments()? {
+            drop(state);
+            return self.feed_from(progress, None);
+        }
         given::clear(&self.directory, &self.position)?;
         if has_history {
             warn!(
@@ -206,6 +210,24 @@ impl Feeding {
             );
         }
         self.feed_from(begin, Some(Seed { state, has_history }))
+    }
+
+    /// Where the index goes on if only segments are damaged, which then come from a backup.
+    fn without_damaged_segments(&self) -> Result<Option<Progress>, Fault> {
+        let Some(progress) = self.stored()? else {
+            return Ok(None);
+        };
+        let mark = PositionFile::open(&self.position)?.mark();
+        let deferred = mark.map(|mark| defer_damaged_segments(&self.directory, mark));
+        let Some(Ok(segments @ [_, ..])) = deferred.as_ref().map(Result::as_deref) else {
+            return Ok(None);
+        };
+        warn!(
+            partition = self.partition.0,
+            ?segments,
+            "the index goes on without its damaged segments, and restores them from the backup store"
+        );
+        Ok(Some(progress))
     }
 
     /// Feeds the index from here on; if there is a state, it begins with that.
@@ -535,7 +557,7 @@ impl Exporter for Indexer {
     fn flush(&mut self) -> Result<Mark, ExportError> {
         // A search may have found the damage.
         if self.index.statistics().is_damaged {
-            let reason = "its files are damaged, and it begins anew";
+            let reason = "a file is damaged";
             return Err(ExportError::Log(reason.to_owned()));
         }
         self.backlog.written();

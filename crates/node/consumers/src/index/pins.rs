@@ -9,10 +9,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use skep_backup::IndexFile;
+use skep_backup::{FileCheck, IndexFile};
 use skep_exporter::{Mark, PositionFile};
 use skep_index::given::remove;
-use skep_index::{Settings, given, pin, pinned_files, pinned_pending, seal_pinned};
+use skep_index::{
+    IndexError, Settings, given, pin, pinned_files, pinned_pending, seal_pinned, verify_file,
+};
 use skep_protocol::{CheckpointId, Index, Position};
 use skep_system::clock::process_nonce;
 use tokio::time::sleep;
@@ -228,12 +230,12 @@ impl Pins {
             let is_beyond = self.shown.index();
             let is_beyond = is_beyond.is_some_and(|index| index.indexed() > position);
             if pinned.exists() {
-                let settings = self.settings.clone();
+                let (settings, check) = (self.settings.clone(), self.check());
                 let read = tokio::task::spawn_blocking(move || {
                     if let Some(time) = seal_until {
                         seal(&pinned, settings, time);
                     }
-                    files(&pinned)
+                    files(&pinned, &check)
                 })
                 .await;
                 return read.map_err(|error| error.to_string())?;
@@ -256,6 +258,25 @@ impl Pins {
         }
     }
 
+    /// Keeps a damaged file out of a backup, and has the running index replace it.
+    fn check(&self) -> FileCheck {
+        let (shown, backlog) = (Arc::clone(&self.shown), Arc::clone(&self.backlog));
+        let running = self.index.clone();
+        Arc::new(move |file| {
+            verify_file(file).map_err(|error| {
+                // A merge may have replaced it there.
+                let own = running.join(file.file_name().unwrap_or_default());
+                if let (Err(IndexError::Damaged { .. }), Some(index)) =
+                    (verify_file(&own), shown.index())
+                {
+                    index.set_damaged();
+                    backlog.request_flush();
+                }
+                error.to_string()
+            })
+        })
+    }
+
     fn failure(&self) -> std::sync::MutexGuard<'_, Option<(CheckpointId, String)>> {
         // No code that can panic runs under the lock.
         self.failure.lock().unwrap_or_else(PoisonError::into_inner)
@@ -266,17 +287,19 @@ fn seal(pinned: &Path, settings: Settings, time: i64) {
     let _work = skep_governor::work(skep_governor::Kind::Backup);
     if let Err(error) = seal_pinned(pinned, settings, time, Instant::now() + SEAL_TIMEOUT) {
         let reason = match error {
-            skep_index::IndexError::Closed => "timeout".to_owned(),
+            IndexError::Closed => "timeout".to_owned(),
             error => error.to_string(),
         };
         info!(directory = %pinned.display(), reason, "the backup has its newest history unsealed; a later one will store that again");
     }
 }
 
-fn files(pinned: &Path) -> Result<(Vec<IndexFile>, Vec<String>), String> {
+fn files(pinned: &Path, check: &FileCheck) -> Result<(Vec<IndexFile>, Vec<String>), String> {
     let files = pinned_files(pinned).map_err(|error| error.to_string())?;
     let files = files.into_iter();
-    let files = files.map(|file| IndexFile::new(file.path, file.bytes, &file.summary));
+    let files = files.map(|file| {
+        IndexFile::new(file.path, file.bytes, &file.summary).with_check(Arc::clone(check))
+    });
     let pending = pinned_pending(pinned).map_err(|error| error.to_string())?;
     Ok((files.collect(), pending))
 }

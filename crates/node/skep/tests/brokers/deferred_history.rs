@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
@@ -17,18 +17,18 @@ const RESTORED: &str = "the history is restored";
 
 /// Backup 1 has 200 instances that have ended some minutes before, and five running ones.
 fn with_history() -> (Place, u16, Running) {
+    with_history_of_age(120_000)
+}
+
+fn with_history_of_age(millis: u64) -> (Place, u16, Running) {
     let mut place = Place::new(1);
     place.set("ZEEBE_CLOCK_CONTROLLED", "true");
     let port = place.serve_rest();
     let broker = place.start();
     deploy(&place);
     (0..2).for_each(|_| orders(port));
-    assert_eq!(
-        place
-            .ask("POST", "/actuator/clock/add", r#"{"offsetMilli":120000}"#)
-            .0,
-        200
-    );
+    let offset = json!({ "offsetMilli": millis }).to_string();
+    assert_eq!(place.ask("POST", "/actuator/clock/add", &offset).0, 200);
     start(port, 5);
     place.take_backup(1);
     (place, port, broker)
@@ -180,21 +180,51 @@ fn damaged_segment_is_reported_until_it_is_repaired_or_discarded() {
             && (1..200).contains(&rest["page"]["totalItems"].as_u64().unwrap()),
         "{rest}"
     );
+    await_health(&place, "HISTORY_LOST", true);
 }
 
 #[test]
 fn damaged_segment_costs_a_whole_restore_only_its_own_history() {
+    for age in [120_000, 1_000] {
+        let (place, port, broker) = with_history_of_age(age);
+        let expected = everything(port);
+        broker.kill();
+        place.lose_data();
+        let (largest, intact) = damage_largest_chunk(&place);
+        place.skep(&["restore", "offline", "--backupId=1"]);
+        let mut broker = place.start();
+        await_health(&place, "some history (segments left: 1)", true);
+        std::fs::write(&largest, intact).unwrap();
+        broker.line(RESTORED);
+        assert!(everything(port) == expected);
+    }
+}
+
+#[test]
+fn segment_that_is_damaged_on_the_disk_enters_no_backup_and_is_restored() {
     let (place, port, broker) = with_history();
     let expected = everything(port);
     broker.kill();
     place.lose_data();
-    let (largest, intact) = damage_largest_chunk(&place);
     place.skep(&["restore", "offline", "--backupId=1"]);
     let mut broker = place.start();
+    assert!(everything(port) == expected);
+    let segments = skep_index::segment_files(&place.data().join("index/partition-1"));
+    let largest = segments.into_values();
+    let largest = largest.max_by_key(|it| it.metadata().unwrap().len());
+    let file = std::fs::File::options().write(true).open(largest.unwrap());
+    file.unwrap().write_all_at(b"damaged", 1_000).unwrap();
+
+    // The backup has to read the segment, since the store has lost its copy.
+    let (chunk, intact) = damage_largest_chunk(&place);
+    place.take_backup(2);
+    let told = place.skep(&["backup", "wait", "2"]);
+    assert!(told.contains("It lacks an index"), "{told}");
     await_health(&place, "some history (segments left: 1)", true);
-    std::fs::write(&largest, intact).unwrap();
+    std::fs::write(chunk, intact).unwrap();
     broker.line(RESTORED);
     assert!(everything(port) == expected);
+    await_health(&place, "HISTORY_LOST", false);
 }
 
 #[test]
