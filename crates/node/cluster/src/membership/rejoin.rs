@@ -39,7 +39,8 @@ impl Situation<'_> {
         if own.is_changing {
             return None;
         }
-        if own.has_diverged {
+        // The brokers from which it has diverged may have refused it since.
+        if own.has_diverged && !self.peers.is_empty() {
             if let Some(chosen) = self.peers.values().find(|it| it.is_recovering) {
                 return Some(chosen.clone());
             }

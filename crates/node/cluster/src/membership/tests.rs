@@ -97,3 +97,22 @@ fn data_is_given_up_only_for_a_working_quorum() {
         assert!(!rejoins(letters), "{letters}");
     }
 }
+
+#[test]
+fn diverged_broker_yields_to_a_recovery_that_refuses_it() {
+    for is_recovering in [false, true] {
+        let mut others = reports("vve");
+        let own = Report {
+            has_diverged: true,
+            ..others.remove(&0).unwrap()
+        };
+        others.get_mut(&1).unwrap().is_recovering = is_recovering;
+        let situation = Situation {
+            config: &config(),
+            own,
+            peers: Reports::new(),
+            strangers: [([7; 16], others)].into(),
+        };
+        assert_eq!(situation.model().is_some(), is_recovering);
+    }
+}
