@@ -277,7 +277,12 @@ fn decode_pair(
 }
 
 fn shared_bytes(a: &[u8], b: &[u8]) -> usize {
-    a.iter().zip(b).take_while(|(a, b)| a == b).count()
+    // Without iterators, which the quick build does not inline: this runs for every key.
+    let mut shared = 0;
+    while shared < a.len() && shared < b.len() && a[shared] == b[shared] {
+        shared += 1;
+    }
+    shared
 }
 
 fn write_varint(out: &mut Vec<u8>, mut number: u64) {
