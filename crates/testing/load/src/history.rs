@@ -17,7 +17,7 @@ use crate::rest::Rest;
 use crate::{BrokerArguments, copies, failover, order};
 
 /// An index flushes, seals, and deletes the sources, each once a minute.
-const SEALING: Duration = Duration::from_mins(3);
+const ROUND: Duration = Duration::from_mins(1);
 
 #[derive(Debug, Clone, Args)]
 pub struct Arguments {
@@ -64,8 +64,9 @@ async fn fill(arguments: &Arguments, place: &Place, report: &mut Report) -> Resu
         })?;
         (brokers, _) = place.start()?;
     }
-    tokio::time::sleep(SEALING).await;
+    tokio::time::sleep(ROUND).await;
     settle(&brokers, report).await?;
+    tokio::time::sleep(2 * ROUND).await;
     let name = match arguments.copies {
         1 => "CPU time of an order",
         _ => "CPU time to seal an order",
