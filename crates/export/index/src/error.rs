@@ -43,6 +43,19 @@ pub enum IndexError {
 }
 
 impl IndexError {
+    /// Whether a file's content is gone. Other failures, such as too many open files, can pass.
+    pub fn is_loss(&self) -> bool {
+        const EIO: i32 = 5;
+        match self {
+            IndexError::File { source, .. } => {
+                use io::ErrorKind::{NotFound, UnexpectedEof};
+                matches!(source.kind(), NotFound | UnexpectedEof)
+                    || source.raw_os_error() == Some(EIO)
+            }
+            other => matches!(other, IndexError::Damaged { .. }),
+        }
+    }
+
     pub(crate) fn file(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> IndexError {
         let path = path.to_owned();
         move |source| IndexError::File {

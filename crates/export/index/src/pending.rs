@@ -67,7 +67,7 @@ pub fn defer_segments(directory: &Path, time: i64) -> Result<BTreeSet<String>, I
 }
 
 /// Lets a closed index open at a mark without its damaged or absent segments, and returns their names.
-/// Fails if another file is damaged.
+/// Fails if another file is damaged, or if one cannot be read for now.
 pub fn defer_damaged_segments(directory: &Path, mark: Mark) -> Result<Vec<String>, IndexError> {
     let mut manifest = Manifest::read(directory, mark.0[0])?;
     let mut damaged = Vec::new();
@@ -76,7 +76,7 @@ pub fn defer_damaged_segments(directory: &Path, mark: Mark) -> Result<Vec<String
     for part in arrived.chain(&manifest.parts) {
         match Part::verify(&directory.join(part.name())) {
             Ok(_) => {}
-            Err(_) if part.segment.is_some() => damaged.push(part.name()),
+            Err(error) if error.is_loss() && part.segment.is_some() => damaged.push(part.name()),
             Err(error) => return Err(error),
         }
     }

@@ -96,6 +96,14 @@ pub fn expire(shared: &Shared, now: i64) -> Result<(), IndexError> {
     Ok(())
 }
 
+/// Finds what a round would report, so that health and metrics need not wait for one.
+pub fn assess(shared: &Shared, now: i64) -> Result<(), IndexError> {
+    size::foresee(shared, &Capacity::measure(shared)?, now)?;
+    let oldest_end = oldest_end(&view(shared).0)?;
+    shared.lock().usage.oldest_end = oldest_end;
+    Ok(())
+}
+
 /// The rows, and how often the index had been opened.
 fn view(shared: &Shared) -> (Snapshot, u64) {
     let state = shared.lock();

@@ -255,7 +255,9 @@ impl Storage {
             state.opened += 1;
         }
         self.shared.progress.set(Position(manifest.position));
-        self.remove_files(|_| false)
+        self.remove_files(|_| false)?;
+        self.shared.bell.ring();
+        Ok(())
     }
 
     fn generation(&self, generation: u64, index: u64) -> Result<(Manifest, Rows), IndexError> {

@@ -14,7 +14,7 @@ use tracing::warn;
 use crate::IndexError;
 use crate::limits::{ERASURE_ROUNDS, SEGMENT_WEIGHT, UPKEEP};
 use crate::merge::{merge, rewrite};
-use crate::retention::expire;
+use crate::retention::{assess, expire};
 use crate::segments::{Extent, Span, plan, seal};
 use crate::storage::Shared;
 
@@ -62,13 +62,19 @@ impl Upkeep {
         let thread = std::thread::Builder::new().name("index-upkeep".to_owned());
         let thread = thread.spawn(move || {
             skep_governor::lower_thread_priority(NICENESS);
-            let (mut expired_at, agenda) = (None, RefCell::default());
+            let (mut expired_at, agenda, mut assessed) = (None, RefCell::default(), 0);
             while its_own.check_open().is_ok() {
                 if its_own.settings.clock.is_pending() {
                     its_own.bell.wait(CLOCK_PAUSE);
                     continue;
                 }
                 let working = skep_governor::work(Kind::Index);
+                let opened = its_own.lock().opened;
+                if std::mem::replace(&mut assessed, opened) != opened
+                    && let Err(error) = assess(&its_own, its_own.settings.clock.now_ms())
+                {
+                    failed(&its_own, &error);
+                }
                 if let Err(error) = work(&its_own, &mut expired_at, &agenda) {
                     failed(&its_own, &error);
                 }

@@ -73,12 +73,41 @@ fn survey(shared: &Shared, room: u64) -> Result<(u64, Vec<Sample>), IndexError> 
     }
 }
 
+/// Says what the capacity will cost, and deletes nothing.
+pub(super) fn foresee(shared: &Shared, capacity: &Capacity, now: i64) -> Result<(), IndexError> {
+    let (bytes, samples) = survey(shared, room(shared, capacity))?;
+    note_shortfall(shared, capacity, (bytes, &samples), now, false);
+    Ok(())
+}
+
+/// The bytes that live rows may take.
+fn room(shared: &Shared, capacity: &Capacity) -> u64 {
+    (capacity.bytes(&shared.settings) as f64 * LIVE) as u64
+}
+
+fn note_shortfall(
+    shared: &Shared,
+    capacity: &Capacity,
+    (bytes, samples): (u64, &[Sample]),
+    now: i64,
+    begins: bool,
+) {
+    let forecast = Forecast::new(samples, now);
+    let needed = bytes as f64 * forecast.size().max(1.0) / (LIVE * REMAINING);
+    let share = room(shared, capacity) as f64 * REMAINING / bytes as f64;
+    let shortfall = &mut shared.lock().usage.shortfall;
+    *shortfall = forecast.age_within(share).map(|age| Shortfall {
+        age,
+        needs: capacity.needs(&shared.settings, needed as u64),
+        has_begun: begins || shortfall.is_some_and(|it| it.has_begun),
+    });
+}
+
 /// Deletes what exceeds the capacity: first the steps of very large instances, then the oldest history.
 pub fn fit(shared: &Shared, capacity: &Capacity, now: i64) -> Result<(), IndexError> {
     let settings = &shared.settings;
-    let limit = capacity.bytes(settings);
-    shared.lock().usage.capacity = Some(limit);
-    let room = (limit as f64 * LIVE) as u64;
+    shared.lock().usage.capacity = Some(capacity.bytes(settings));
+    let room = room(shared, capacity);
     let (mut bytes, mut samples) = survey(shared, room)?;
     let allowed = match settings.resources {
         Some(_) => shared.lock().usage.allowance(bytes, room),
@@ -96,20 +125,11 @@ pub fn fit(shared: &Shared, capacity: &Capacity, now: i64) -> Result<(), IndexEr
     let is_other = |it: &&Sample| it.root.is_none_or(|root| !truncated.contains(&root));
     let others = samples.iter().filter(is_other);
     let part = others.clone().count() as f64 / SAMPLES as f64;
-    let share_of = |room: u64| room as f64 * REMAINING / bytes as f64;
-    let surplus = ((part - share_of(allowed)) * SAMPLES as f64).ceil() as usize;
+    let share = allowed as f64 * REMAINING / bytes as f64;
+    let surplus = ((part - share) * SAMPLES as f64).ceil() as usize;
     let end = others.filter_map(|it| it.end).take(surplus).last();
     let end = end.filter(|_| part * bytes as f64 > allowed as f64);
-    let forecast = Forecast::new(&samples, now);
-    let needed = bytes as f64 * forecast.size().max(1.0) / (LIVE * REMAINING);
-    {
-        let shortfall = &mut shared.lock().usage.shortfall;
-        *shortfall = forecast.age_within(share_of(room)).map(|age| Shortfall {
-            age,
-            needs: capacity.needs(settings, needed as u64),
-            has_begun: end.is_some() || shortfall.is_some_and(|it| it.has_begun),
-        });
-    }
+    note_shortfall(shared, capacity, (bytes, &samples), now, end.is_some());
     if let Some(end) = end {
         warn!(directory = %shared.directory.display(), ended_until_ms = end, "the index is full; deleting the oldest history that no exporter holds");
         while expire_some(shared, &before("endDate", end), end, settings.hold.get().1)? {}

@@ -15,7 +15,7 @@ use skep_system::memory::Budget;
 
 use super::new;
 use crate::limits::{GRACE_ROUNDS, KEPT_STEPS};
-use crate::retention::{Capacity, expire, fit};
+use crate::retention::{Capacity, assess, expire, fit};
 use crate::{Resources, RetentionRule, Rows, Settings, Storage, Usage};
 
 const HOUR: i64 = 3_600_000;
@@ -333,6 +333,21 @@ fn the_oldest_history_is_that_of_a_root_instance() {
         expire(&world.storage.shared, hour * HOUR).unwrap();
         assert_eq!(world.storage.index().usage().oldest_end, end);
     }
+}
+
+#[test]
+fn an_opened_index_reports_before_its_first_round() {
+    let mut world = World::new(|it| it.resources = None);
+    world.storage.change(|rows| {
+        (0..200).for_each(|key| instance(rows, key, key, Some(key * HOUR / 10)));
+    });
+    let mark = world.storage.flush().unwrap();
+    world.storage.open(Some(mark)).unwrap();
+    assess(&world.storage.shared, 20 * HOUR).unwrap();
+    let usage = world.storage.index().usage();
+    assert_eq!(usage.oldest_end, Some(0));
+    assert!(usage.shortfall.is_some_and(|it| !it.has_begun));
+    assert_eq!(world.keys(Entity::ProcessInstance).len(), 200);
 }
 
 #[test]

@@ -179,3 +179,20 @@ fn damaged_and_absent_segments_become_pending() {
     damage(&directory.join(&names[0]));
     assert_eq!(defer_damaged_segments(directory, mark).unwrap(), names[..1]);
 }
+
+#[test]
+fn unreadable_segment_is_not_taken_for_damaged() {
+    let mut replica = sealed(900);
+    let mark = replica.flush();
+    let directory = replica.directory.path();
+    let file = segment_files(directory).into_values().next().unwrap();
+    let away = directory.join("away");
+    std::fs::rename(&file, &away).unwrap();
+    // Opening it fails as with too many open files: without a verdict on the content.
+    std::os::unix::fs::symlink(&file, &file).unwrap();
+    let error = defer_damaged_segments(directory, mark).unwrap_err();
+    assert!(!error.is_loss());
+    std::fs::rename(&away, &file).unwrap();
+    replica.storage.open(Some(mark)).unwrap();
+    assert!(replica.storage.index().pending().is_empty());
+}

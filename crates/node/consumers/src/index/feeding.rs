@@ -219,8 +219,16 @@ impl Feeding {
         };
         let mark = PositionFile::open(&self.position)?.mark();
         let deferred = mark.map(|mark| defer_damaged_segments(&self.directory, mark));
-        let Some(Ok(segments @ [_, ..])) = deferred.as_ref().map(Result::as_deref) else {
-            return Ok(None);
+        let segments = match deferred {
+            Some(Ok(segments)) if !segments.is_empty() => segments,
+            // Beginning anew would give up history that may be intact.
+            Some(Err(error)) if !error.is_loss() => {
+                return Err(Fault {
+                    begins_anew: true,
+                    ..Fault::from(error)
+                });
+            }
+            _ => return Ok(None),
         };
         warn!(
             partition = self.partition.0,
