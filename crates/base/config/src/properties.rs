@@ -377,7 +377,7 @@ const AFTER_BACKUPS: &[Property] = &[
     list(key(
         "zeebe.broker.index.retention.rules",
         "",
-        "Processes whose ended instances are removed earlier, such as order=7d,order:withoutIncident=1h,*:withoutIncident=1d.",
+        "Processes whose ended instances are kept for another time, such as order=7d,order:withoutIncident=1h,*:withoutIncident=1d.",
     )),
     list(key(
         "zeebe.broker.index.hiddenVariables",
