@@ -111,6 +111,7 @@ async fn a_task_ends_when_its_caller_has_gone() {
 
 #[tokio::test]
 async fn upload_and_verification_can_pause_after_every_piece() {
+    with_commands();
     let directory = tempfile::tempdir().unwrap();
     let store: BlobRef = Arc::new(LocalBlobStore::open(directory.path()).unwrap());
     let parts = [content(pairs(3, 400)), content(pairs(0, 0))];

@@ -5,6 +5,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
+use std::ops::Range;
 use std::path::Path;
 
 /// Creates or replaces a file in an existing directory. Blocks.
@@ -18,6 +19,17 @@ pub fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
 /// Makes the creation, renaming and removal of a directory's entries durable. Blocks.
 pub fn sync_directory(directory: &Path) -> io::Result<()> {
     File::open(directory)?.sync_all()
+}
+
+/// Lets the disk begin with what was written to a range, so that a later sync has less to wait for.
+/// It makes nothing durable.
+pub fn start_write_back(_file: &File, _range: Range<u64>) {
+    // Linux starts to write the dirty pages, and drops only clean ones.
+    #[cfg(target_os = "linux")]
+    if let Some(length) = std::num::NonZeroU64::new(_range.end - _range.start) {
+        let advice = rustix::fs::Advice::DontNeed;
+        let _ = rustix::fs::fadvise(_file, _range.start, Some(length), advice);
+    }
 }
 
 fn write_to(disk: &mut impl Disk, path: &Path, bytes: &[u8]) -> io::Result<()> {

@@ -160,7 +160,7 @@ impl PairRun {
     }
 
     /// The first key and the last.
-    pub(crate) fn ends(&self) -> (Option<&[u8]>, Option<&[u8]>) {
+    pub fn ends(&self) -> (Option<&[u8]>, Option<&[u8]>) {
         let key = |number: usize| {
             let begin = number
                 .checked_sub(1)

@@ -8,7 +8,7 @@
 use std::io::{self, Write};
 
 use bytes::Bytes;
-use skep_governor::{PIECE_BYTES, give_way, read_in_pieces};
+use skep_governor::{PIECE_BYTES, give_way, is_governed, read_in_pieces};
 
 use super::{ChunkError, ChunkHash};
 use crate::limits::RAW_BYTES_MAX;
@@ -134,14 +134,21 @@ pub fn decompress(stored: &[u8], expected: ChunkHash) -> Result<Bytes, ChunkErro
         });
     }
     // The length also limits how much a forged payload can expand to.
-    let raw = zstd::stream::read::Decoder::with_buffer(payload)
-        .and_then(|decoder| read_in_pieces(decoder, header.raw_bytes as usize))
-        .map_err(|e| ChunkError::Decompress(e.to_string()))?;
+    let raw = match is_governed() {
+        true => decompress_in_pieces(payload, header.raw_bytes as usize),
+        // No command can come, so it saves a copy.
+        false => zstd::bulk::decompress(payload, header.raw_bytes as usize),
+    };
+    let raw = raw.map_err(|e| ChunkError::Decompress(e.to_string()))?;
     let found = ChunkHash::of(&raw);
     if found != expected {
         return Err(ChunkError::Hash { expected, found });
     }
     Ok(raw.into())
+}
+
+fn decompress_in_pieces(payload: &[u8], length: usize) -> io::Result<Vec<u8>> {
+    read_in_pieces(zstd::stream::read::Decoder::with_buffer(payload)?, length)
 }
 
 #[cfg(test)]
@@ -168,9 +175,9 @@ mod tests {
         const PIECES: usize = 40;
         let mut encoding = vec![0; PIECES * PIECE_BYTES];
         blake3::Hasher::new().finalize_xof().fill(&mut encoding);
-        let hash = ChunkHash::of(&encoding);
         let (stored, packing) = places_to_pause(|| compress(&encoding, 1).unwrap().0);
-        let (raw, unpacking) = places_to_pause(|| decompress(&stored, hash).unwrap());
+        let unpack = || decompress_in_pieces(&stored[STORED_HEADER_BYTES..], encoding.len());
+        let (raw, unpacking) = places_to_pause(|| unpack().unwrap());
         assert_eq!(raw, encoding);
         assert_eq!([packing, unpacking], [PIECES; 2]);
     }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use futures::{StreamExt, stream};
 use skep_blob::BlobRef;
+use skep_system::durable::start_write_back;
 
 use crate::background;
 use crate::format::manifest::{StoredFile, StoredIndex};
@@ -81,6 +82,7 @@ pub async fn restore_index(
                         to.write_all_at(value, end)?;
                         end += value.len() as u64;
                     }
+                    start_write_back(&to, at..end);
                     Ok::<_, io::Error>(end)
                 };
                 let wrote = background::run(write).await;

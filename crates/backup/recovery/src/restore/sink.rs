@@ -95,6 +95,12 @@ fn failed(error: &impl ToString) -> SinkError {
 
 impl RestoreSink for StoreSink {
     fn write(&mut self, pairs: &PairRun) -> Result<(), SinkError> {
+        // Nearly all runs need no look at each pair.
+        let (_, last) = pairs.ends();
+        let next = self.bookkeeping.keys().next();
+        if !self.is_added && next.is_none_or(|next| Some(next.as_slice()) > last) {
+            return self.write_pairs(&mut pairs.iter());
+        }
         let mut pending: Vec<(&[u8], &[u8])> = Vec::with_capacity(pairs.len());
         for (key, value) in pairs.iter() {
             let takes = || added_partition::takes(key, value);
