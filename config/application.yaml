@@ -267,7 +267,7 @@ zeebe:
         minimumAge: 30d
         # Size of the index, such as 50GB, above which the oldest ended process instances are removed earlier. If not given, the free disk space decides.
         maximumSize:
-        # Processes whose ended instances are removed earlier, such as order=7d,order:withoutIncident=1h,*:withoutIncident=1d.
+        # Processes whose ended instances are kept for another time, such as order=7d,order:withoutIncident=1h,*:withoutIncident=1d.
         rules:
       # Patterns for names of variables whose values never reach the index, such as password,*Token.
       hiddenVariables:
