@@ -11,11 +11,13 @@ pub struct Due {
     pub commands: Vec<Command>,
     /// When to look again, in epoch milliseconds; `None` if nothing is scheduled.
     pub next: Option<i64>,
+    /// Whether a purge runs, during which nothing else is due.
+    pub is_purging: bool,
 }
 
 impl Due {
     /// Schedules the next look at this time or earlier.
-    pub(crate) fn look_again(&mut self, time: Option<i64>) {
+    pub fn look_again(&mut self, time: Option<i64>) {
         self.next = match (self.next, time) {
             (Some(one), Some(other)) => Some(one.min(other)),
             (one, other) => one.or(other),

@@ -9,7 +9,7 @@ use std::borrow::Cow;
 
 use skep_protocol::{
     Command, Envelope, EnvelopeBody, JobIntent, Key, Position, Record, RecordType, RecordValue,
-    Rejection, RejectionType, RequestId, TimerIntent,
+    Rejection, RejectionType, RequestId,
 };
 use skep_state::{LimitExceeded, Read, StateError, Txn};
 
@@ -20,12 +20,13 @@ use crate::behaviours::{
 };
 use crate::definitions::Definitions;
 use crate::due::Due;
+use crate::due_timers::{self, DueTimer};
 use crate::processing::{Buffers, Processing, Result, recorded};
 use crate::processors;
 use crate::processors::channel::Received;
 use crate::remembered::Remembered;
 use crate::subject::{Subject, Unwatched, Watch};
-use crate::tables::{continuations, jobs, processes, tenants, timers};
+use crate::tables::{continuations, jobs};
 use crate::{Context, EngineConfig, Outcome};
 
 pub use dry_run::Tried;
@@ -296,14 +297,32 @@ impl Engine {
     /// # Errors
     /// If the state cannot be read.
     pub fn due(&self, state: &dyn Read, now: i64) -> std::result::Result<Due, StateError> {
+        let mut due = Engine::due_besides_timers(state, now)?;
+        if due.is_purging {
+            return Ok(due);
+        }
+        let (timers, next) = due_timers::read(state, DueTimer::FIRST, now, due.room())?;
+        for (place, timer) in timers.into_iter().enumerate() {
+            let command = due_timers::trigger(state, timer)?;
+            due.commands
+                .insert(place, command.expect("it was just read"));
+        }
+        due.look_again((next != DueTimer::END).then_some(next.date));
+        Ok(due)
+    }
+
+    /// The same without [timers](due_timers).
+    ///
+    /// # Errors
+    /// If the state cannot be read.
+    pub fn due_besides_timers(state: &dyn Read, now: i64) -> std::result::Result<Due, StateError> {
         let mut due = Due::default();
         if let Some(command) = processors::purge::due(state)? {
             due.commands.push(command);
+            due.is_purging = true;
             return Ok(due);
         }
-        due_timers(state, now, &mut due)?;
         due_jobs(state, now, &mut due)?;
-        set_tenants(state, &mut due)?;
         messages::due(state, now, &mut due)?;
         processors::document::due(state, now, &mut due)?;
         Ok(due)
@@ -604,35 +623,6 @@ fn give_up(
     banned::give_message_back(p, &failed.command)
 }
 
-/// Gives due timers and jobs the tenants of their definitions.
-fn set_tenants(state: &dyn Read, due: &mut Due) -> Result<()> {
-    if due.commands.is_empty() || !tenants::are_in_use(state)? {
-        return Ok(());
-    }
-    for command in &mut due.commands {
-        let definition = match &command.value {
-            RecordValue::Timer(timer) => timer.process_definition_key,
-            RecordValue::Job(job) => job.process_definition_key,
-            _ => continue,
-        };
-        command.tenant = processes::tenant(state, Key(definition))?.unwrap_or_default();
-    }
-    Ok(())
-}
-
-fn due_timers(state: &dyn Read, now: i64, due: &mut Due) -> Result<()> {
-    let (found, next) = timers::due(state, now, due.room())?;
-    for (owner, key) in found {
-        let timer = timers::get(state, owner, key)?;
-        let timer =
-            timer.unwrap_or_else(|| panic!("timer {key} has a due date but does not exist"));
-        due.commands
-            .push(Command::new(key, TimerIntent::Trigger, timer));
-    }
-    due.look_again(next);
-    Ok(())
-}
-
 fn due_jobs(state: &dyn Read, now: i64, due: &mut Due) -> Result<()> {
     let (timed_out, next) = jobs::timed_out(state, now, due.room())?;
     push_jobs(state, timed_out, JobIntent::TimeOut, due)?;
@@ -647,7 +637,9 @@ fn push_jobs(state: &dyn Read, keys: Vec<Key>, intent: JobIntent, due: &mut Due)
     for key in keys {
         let stored = jobs::get(state, key)?;
         let stored = stored.unwrap_or_else(|| panic!("job {key} has a time but does not exist"));
-        due.commands.push(Command::new(key, intent, stored.job));
+        let tenant = due_timers::tenant_of(state, stored.job.process_definition_key)?;
+        due.commands
+            .push(Command::new(key, intent, stored.job).in_tenant(tenant));
     }
     Ok(())
 }

@@ -24,6 +24,7 @@ mod compiled;
 mod context;
 mod definitions;
 mod due;
+pub mod due_timers;
 mod elements;
 mod engine;
 mod hierarchy;

@@ -22,7 +22,7 @@ use skep_system::rate::{Bucket, Rate};
 pub use self::class::{Class, expires};
 use self::queues::Queues;
 pub use self::throttle::{Lag, Throttle};
-use crate::limits::{COMMAND_OVERHEAD_BYTES, COMMIT_TIME_MAX, INBOX_COMMANDS};
+use crate::limits::{COMMAND_OVERHEAD_BYTES, COMMIT_TIME_MAX, FINISH_OVERDRAFT, INBOX_COMMANDS};
 use crate::{DryRun, Refusal};
 
 /// What the partitions of a node share.
@@ -160,13 +160,17 @@ impl Admission {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn is_within_write_rate(&self) -> bool {
+    fn is_within_write_rate(&self, class: Class) -> bool {
+        let overdraft = match class.is_new_work() {
+            true => Duration::ZERO,
+            false => FINISH_OVERDRAFT,
+        };
         self.records
             .as_ref()
-            .is_none_or(|records| records.has_one(Instant::now()))
+            .is_none_or(|records| records.has_one(Instant::now() + overdraft))
     }
 
-    /// Queues work or refuses it. Also returns whether its queue was empty.
+    /// Queues work or refuses it. Also returns whether it may be next, unknown to the leader.
     pub(crate) fn submit(&self, work: Work) -> Result<(Ticket, bool), Refusal> {
         let (command, class, is_exempt) = match &work {
             Work::Command(command, _) => (
@@ -181,6 +185,7 @@ impl Admission {
             },
         };
         let (node, now) = (&self.limits.node, Instant::now());
+        let lane = class::lane(command);
         let mut state = self.state();
         if state.is_closed {
             return Err(Refusal::NotLeader);
@@ -191,18 +196,22 @@ impl Admission {
             {
                 return Err(Refusal::DiskFull);
             }
-            if !is_exempt && !self.is_within_write_rate() {
+            if !is_exempt && !self.is_within_write_rate(class) {
                 state.stats.shed += 1;
                 return Err(Refusal::WriteRate);
             }
         }
-        let is_full = !is_exempt && state.queues.total() >= self.limits.waiting_max as usize;
+        // New work must not take the places of what finishes it.
+        let rivals = Class::ALL.into_iter();
+        let rivals = rivals.filter(|other| class.is_new_work() || !other.is_new_work());
+        let waiting: usize = rivals.map(|other| state.queues.len(other)).sum();
+        let is_full = !is_exempt && waiting >= self.limits.waiting_max as usize;
         let may_shed = self.limits.is_adaptive && class.is_new_work();
         if is_full
             || may_shed
                 && state
                     .queues
-                    .sheds(class, node.new_work.load(Ordering::Relaxed), now)
+                    .sheds(class, lane, node.new_work.load(Ordering::Relaxed), now)
         {
             state.stats.shed += 1;
             return Err(Refusal::Busy);
@@ -219,8 +228,11 @@ impl Admission {
             memory,
             class,
         };
-        let ticket = state.queues.push(class, admitted, now);
-        Ok((Ticket(class, ticket), state.queues.len(class) == 1))
+        let ticket = state.queues.push(class, lane, admitted, now);
+        Ok((
+            Ticket(class, ticket),
+            state.queues.has_new_lane(class, lane),
+        ))
     }
 
     fn left(&self, admitted: &Admitted) {
@@ -350,7 +362,7 @@ impl Admission {
 
     /// Whether the disk and the write rate allow an activation.
     pub fn may_activate(&self) -> bool {
-        self.disk() < DiskSpace::Full && self.is_within_write_rate()
+        self.disk() < DiskSpace::Full && self.is_within_write_rate(Class::Finish)
     }
 
     /// How full the disk is.

@@ -35,6 +35,7 @@ mod crash_marker;
 mod cuts;
 mod dry_run;
 mod due_fronts;
+mod due_timers;
 mod effects;
 mod empty_batch;
 mod error;
@@ -57,6 +58,7 @@ mod replace;
 pub mod replay;
 mod replica;
 pub mod thread;
+mod turns;
 mod undelivered;
 mod windows;
 

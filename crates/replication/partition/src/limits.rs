@@ -18,6 +18,23 @@ pub const BULK_COMMANDS_MAX: usize = 512;
 /// The delay that counts as overload however few commands wait: half of the clients' usual timeout.
 pub const BULK_DELAY_MAX: Duration = Duration::from_secs(5);
 
+/// Work that has waited less than this keeps its order of arrival, which clients that do not wait
+/// for their answers rely on in practice. After it, tenants and processes take turns.
+pub const TURNS_AFTER: Duration = Duration::from_millis(50);
+
+/// The evaluation time that a quiet tenant or process may take at once, before the busy ones.
+pub const TURN_CREDIT: Duration = Duration::from_millis(100);
+
+/// How far commands for existing instances may exceed the write limit. New work is refused at any
+/// excess, so the limit goes to them first.
+pub const FINISH_OVERDRAFT: Duration = Duration::from_secs(5);
+
+/// Due timers in memory, some 15 MB. Later ones wait in the state, in the order of their dates.
+pub const DUE_TIMERS_MAX: usize = 131_072;
+
+/// Rows that one look for due timers reads: about the time of two batches.
+pub const DUE_TIMER_READS_MAX: usize = 8_192;
+
 /// A longer commit is a stall, which says nothing about the next ones.
 pub const COMMIT_TIME_MAX: Duration = Duration::from_secs(1);
 

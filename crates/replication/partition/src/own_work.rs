@@ -13,8 +13,10 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use skep_engine::due_timers::DueTimer;
 use skep_protocol::{Command, Key, Position, ProcessInstanceIntent, Record, RecordValue};
 
+use crate::due_timers::DueTimers;
 use crate::limits::{ASKED_AHEAD_MAX, OWN_AHEAD_MAX};
 
 /// The next piece of the partition's own work.
@@ -22,6 +24,8 @@ use crate::limits::{ASKED_AHEAD_MAX, OWN_AHEAD_MAX};
 pub(crate) enum Own {
     /// A due command.
     Due(Command),
+    /// A due timer.
+    Timer(DueTimer),
     /// The follow-up command at that position.
     Continuation(Position),
 }
@@ -44,6 +48,7 @@ struct Chain {
 #[derive(Debug, Default)]
 pub(crate) struct OwnWork {
     due: VecDeque<Command>,
+    pub timers: DueTimers,
     chains: VecDeque<Chain>,
     /// The chain of the running evaluation: the evaluation's follow-up commands are appended to it.
     current: Chain,
@@ -51,6 +56,8 @@ pub(crate) struct OwnWork {
     pub paused_until: i64,
     /// Whether a due command comes before the next chain.
     is_due_next: bool,
+    /// Whether the last of these was a timer.
+    was_timer: bool,
     /// How much more processing time own work has had lately than external commands, in
     /// microseconds.
     ahead: i64,
@@ -68,7 +75,7 @@ impl OwnWork {
 
     /// Whether no own work is queued.
     pub fn is_empty(&self) -> bool {
-        self.due.is_empty() && self.chains.is_empty()
+        self.due.is_empty() && self.timers.is_empty() && self.chains.is_empty()
     }
 
     /// When the next piece of work may be evaluated.
@@ -117,7 +124,7 @@ impl OwnWork {
         self.current.total
     }
 
-    /// Whether a due command is queued.
+    /// Whether a due command other than a timer is queued.
     pub fn is_due(&self) -> bool {
         !self.due.is_empty()
     }
@@ -140,12 +147,21 @@ impl OwnWork {
         );
         let is_due = self.is_due_next || self.chains.is_empty();
         self.is_due_next = !is_due;
-        if is_due && let Some(command) = self.due.pop_front() {
-            return Some(Own::Due(command));
+        if is_due && let Some(due) = self.next_due() {
+            return Some(due);
         }
         self.current = self.chains.pop_front()?;
         let position = self.current.positions.pop_front();
         Some(Own::Continuation(position.expect("a chain is not empty")))
+    }
+
+    /// Timers alternate with the other due commands.
+    fn next_due(&mut self) -> Option<Own> {
+        self.was_timer = !self.timers.is_empty() && (!self.was_timer || self.due.is_empty());
+        match self.was_timer {
+            true => self.timers.take().map(Own::Timer),
+            false => self.due.pop_front().map(Own::Due),
+        }
     }
 
     /// Ends an evaluation, which has left these follow-up commands.
@@ -161,12 +177,14 @@ impl OwnWork {
     pub fn again(&mut self, own: Own) {
         match own {
             Own::Due(command) => self.due.push_front(command),
+            Own::Timer(timer) => self.timers.written(timer),
             Own::Continuation(position) => self.current.positions.push_front(position),
         }
     }
 
     /// Counts the processing time of an evaluation.
     pub fn took(&mut self, is_own: bool, time: Duration) {
+        self.timers.took(time);
         let micros = |time: Duration| time.as_micros() as i64;
         let time = micros(time.min(OWN_AHEAD_MAX));
         let ahead = if is_own { time } else { -time };
@@ -205,7 +223,7 @@ mod tests {
         own.evaluated(leaves.iter().copied().map(Position).collect());
         Some(match next {
             Own::Continuation(position) => position.0,
-            Own::Due(_) => 0,
+            Own::Due(_) | Own::Timer(_) => 0,
         })
     }
 

@@ -4,6 +4,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use skep_engine::due_timers::{self, DueTimer};
 use skep_engine::tables::clock::{self, Setting};
 use skep_engine::tables::{checkpoint, due_time};
 use skep_engine::{Context, Engine, Failed, Failure, Input, Outcome, Subject};
@@ -19,7 +20,7 @@ use crate::limits::{
     BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, BATCH_TIME_MAX, BATCHES_IN_FLIGHT_MAX, DRY_RUNS_HELD_MAX,
     DUE_RECHECK_MS, REQUESTS_HELD_MAX,
 };
-use crate::own_work::{Own, OwnWork};
+use crate::own_work::{Own, OwnWork, Stopwatch};
 use crate::replica::{Queued, Replica};
 use crate::{Activity, Consensus, Effects, ReplicaError};
 
@@ -105,8 +106,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             && self.overlay.unflushed_bytes() < self.config.limits.unflushed_bytes()
     }
 
-    /// Looks for due commands, at most every [`DUE_POLL_MS`], and only after the due commands found
-    /// before are evaluated.
+    /// Looks for due commands, at most every [`DUE_POLL_MS`], and only after those found before are
+    /// evaluated, except for timers.
     fn feed_due(&mut self) -> Result<(), ReplicaError> {
         let now = self.now;
         let time = self.batch_time();
@@ -117,9 +118,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         if !wanted || is_early || !self.has_room() {
             return Ok(());
         }
-        let due = self
-            .engine
-            .due(&FromFronts(&self.overlay, &self.due_fronts), time)?;
+        let state = FromFronts(&self.overlay, &self.due_fronts);
+        let mut due = Engine::due_besides_timers(&state, time)?;
+        if !due.is_purging {
+            due.look_again(self.own_work.timers.look(&self.overlay, time)?);
+        }
         let leading = self.leading();
         leading.due_polled_at = now;
         // A command may leave its entry in place for a further step.
@@ -151,7 +154,12 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let writes = self.overlay.batch_writes().iter();
         let stored = writes.filter(|(_, op)| !matches!(op, Op::Delete));
         let earliest = stored
-            .filter_map(|(key, _)| due_time(key).inspect(|_| self.due_fronts.lower(key)))
+            .filter_map(|(key, _)| {
+                due_time(key).inspect(|_| match DueTimer::of_stored(key) {
+                    Some(timer) => self.own_work.timers.written(timer),
+                    None => self.due_fronts.lower(key),
+                })
+            })
             .min();
         let leading = self.leading();
         leading.due_at = leading.due_at.into_iter().chain(earliest).min();
@@ -303,7 +311,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 let (held, took) = self.run_dry(dry_run, building.time, position)?;
                 building.took += took;
                 building.effects.dry_runs.push(held);
-            } else if let Some(input) = self.next_input()? {
+            } else if let Some(input) = self.next_input(&mut building)? {
                 self.evaluate(input, &mut building)?;
             } else {
                 break;
@@ -361,25 +369,37 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     }
 
     /// Takes the next input, which is no dry run.
-    fn next_input(&mut self) -> Result<Option<Input>, ReplicaError> {
+    fn next_input(&mut self, building: &mut Building) -> Result<Option<Input>, ReplicaError> {
         match self.is_own_next() {
-            true => self.next_own(),
+            true => self.next_own(building),
             false => self.next_asked(),
         }
     }
 
-    fn next_own(&mut self) -> Result<Option<Input>, ReplicaError> {
-        if !self.own_work.is_ready(self.now) {
-            return Ok(None);
-        }
-        Ok(match self.own_work.next() {
-            Some(Own::Due(command)) => Some(Input::Internal(command)),
-            Some(Own::Continuation(position)) => {
-                let input = Engine::continuation(&self.overlay, position)?;
-                Some(input.expect("a follow-up command that waits is in the state"))
+    fn next_own(&mut self, building: &mut Building) -> Result<Option<Input>, ReplicaError> {
+        while self.own_work.is_ready(self.now) && self.is_open(building) {
+            match self.own_work.next() {
+                Some(Own::Due(command)) => return Ok(Some(Input::Internal(command))),
+                Some(Own::Timer(timer)) => {
+                    if let Some(command) = due_timers::trigger(&self.overlay, timer)? {
+                        return Ok(Some(Input::Internal(command)));
+                    }
+                    // It was cancelled while it waited, which counts as an evaluation without effect.
+                    let took = Stopwatch::Records.read(Duration::ZERO, 0);
+                    self.own_work.took(true, took);
+                    building.took += took;
+                    building.commands += 1;
+                }
+                Some(Own::Continuation(position)) => {
+                    let input = Engine::continuation(&self.overlay, position)?;
+                    return Ok(Some(
+                        input.expect("a follow-up command that waits is in the state"),
+                    ));
+                }
+                None => break,
             }
-            None => None,
-        })
+        }
+        Ok(None)
     }
 
     /// Takes the next input from the queue. If an envelope's sender has a higher checkpoint, that

@@ -5,7 +5,7 @@
 //! done then.
 
 use skep_protocol::{Key, values};
-use skep_state::{Read, StateError, TableKey, Txn};
+use skep_state::{KeyReader, Read, StateError, TableKey, Txn};
 
 use super::{delete as delete_value, insert, prefix, read};
 
@@ -21,11 +21,52 @@ fn by_owner(owner: Key, key: Key) -> TableKey {
     TableKey::new(prefix::TIMERS).i64(owner.0).i64(key.0)
 }
 
+/// A timer in the table of due dates, in the order of that table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct DueTimer {
+    /// Its due date, in epoch milliseconds.
+    pub date: i64,
+    pub(crate) owner: Key,
+    pub(crate) key: Key,
+}
+
+impl DueTimer {
+    /// Before all timers.
+    pub const FIRST: DueTimer = DueTimer::bound(i64::MIN);
+    /// After all timers.
+    pub const END: DueTimer = DueTimer::bound(i64::MAX);
+
+    const fn bound(value: i64) -> DueTimer {
+        DueTimer {
+            date: value,
+            owner: Key(value),
+            key: Key(value),
+        }
+    }
+
+    /// The timer of a key in the state; `None` if that is of another table.
+    pub fn of_stored(key: &[u8]) -> Option<DueTimer> {
+        (key.first() == Some(&prefix::TIMER_DUE_DATES)).then(|| {
+            let mut reader = KeyReader::new(key);
+            DueTimer {
+                date: reader.i64(),
+                owner: Key(reader.i64()),
+                key: Key(reader.i64()),
+            }
+        })
+    }
+
+    pub(crate) fn stored(self) -> TableKey {
+        TableKey::new(prefix::TIMER_DUE_DATES)
+            .i64(self.date)
+            .i64(self.owner.0)
+            .i64(self.key.0)
+    }
+}
+
 fn due_key(timer: &values::Timer, key: Key) -> TableKey {
-    TableKey::new(prefix::TIMER_DUE_DATES)
-        .i64(timer.due_date)
-        .i64(owner(timer).0)
-        .i64(key.0)
+    let (date, owner) = (timer.due_date, owner(timer));
+    DueTimer { date, owner, key }.stored()
 }
 
 /// The timer with this owner and key.
@@ -56,19 +97,5 @@ pub fn of_owner(state: &dyn Read, owner: Key) -> Result<Vec<(Key, values::Timer)
     super::entries_with_prefix(state, &owner, |reader| {
         reader.i64();
         Key(reader.i64())
-    })
-}
-
-/// Owner and key of a timer.
-pub(crate) type TimerName = (Key, Key);
-
-/// Due timers in order, and the next due date.
-pub(crate) fn due(
-    state: &dyn Read,
-    now: i64,
-    limit: usize,
-) -> Result<(Vec<TimerName>, Option<i64>), StateError> {
-    super::due_entries(state, prefix::TIMER_DUE_DATES, now, limit, |reader| {
-        (Key(reader.i64()), Key(reader.i64()))
     })
 }

@@ -2,6 +2,8 @@
 
 use skep_protocol::*;
 
+use crate::turns::Lane;
+
 /// The queues of a partition, in the order of their priority.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Class {
@@ -55,6 +57,22 @@ impl Class {
             Class::Message | Class::Start => 100,
         }
     }
+}
+
+/// With whom a command takes turns. Only new work says what it is for.
+pub(super) fn lane(command: &Command) -> Lane {
+    let subject: (&str, i64) = match &command.value {
+        _ if !Class::of(command.intent).is_new_work() => return Lane::default(),
+        RecordValue::ProcessInstanceCreation(it) => {
+            (&it.bpmn_process_id, it.process_definition_key)
+        }
+        RecordValue::DecisionEvaluation(it) => (&it.decision_id, it.decision_key),
+        RecordValue::Message(it) => (&it.name, 0),
+        RecordValue::MessageCorrelation(it) => (&it.name, 0),
+        RecordValue::Signal(it) => (&it.signal_name, 0),
+        _ => ("", 0),
+    };
+    Lane::of(&command.tenant, subject)
 }
 
 /// Whether a command is dropped if its caller leaves before the evaluation. The result of a job is

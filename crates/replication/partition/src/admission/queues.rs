@@ -1,14 +1,17 @@
 //! Decides which waiting command is next, and when new work is shed. It reads no clock.
 //!
 //! **Invariants**
-//! - Within a class, commands keep their order.
+//! - Within a class, the commands of a lane keep their order; all do while they wait only briefly.
 //! - A class that waits gets its minimum share of the time, unless a throttle slows it.
 
-use std::collections::VecDeque;
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::class::Class;
-use crate::limits::{BULK_COMMANDS_MAX, BULK_DELAY_MAX, QUEUE_DELAY_MAX, QUEUE_DELAY_TARGET};
+use crate::limits::{
+    BULK_COMMANDS_MAX, BULK_DELAY_MAX, QUEUE_DELAY_MAX, QUEUE_DELAY_TARGET, TURNS_AFTER,
+};
+use crate::turns::{Lane, Turns};
 
 /// Shedding ends after this time without a refusal.
 const SHEDDING_HOLD: Duration = Duration::from_secs(1);
@@ -22,19 +25,31 @@ const RESERVED_PER_JOB_MIN: u32 = 3;
 const RESERVED_PER_JOB_MAX: u32 = 64;
 /// The longest pause between two commands of a class at its minimum share.
 const TURN_MAX: Duration = Duration::from_secs(1);
+/// Lanes that are below their minimum share, while their class is not, get one in so many parts of
+/// the time.
+const EARLY_PARTS: u32 = 20;
+/// Lanes whose share is remembered. Beyond it, only [`EARLY_PARTS`] limits them.
+const OWED_LANES_MAX: usize = 256;
 /// How far a reservation can reach into the future, and unused time into the past.
 const HORIZON: Duration = Duration::from_millis(50);
 
 struct Waiting<T> {
-    ticket: u64,
     since: Instant,
     item: T,
 }
 
 struct Queue<T> {
-    waiting: VecDeque<Waiting<T>>,
+    /// By ticket.
+    waiting: BTreeMap<u64, Waiting<T>>,
+    turns: Turns<u64>,
+    /// The lane of the running evaluation.
+    running: Option<Lane>,
     /// When the class is below its minimum share.
     owed_at: Instant,
+    /// The same for lanes, so that a quiet one does not pay for a busy one's turn.
+    lanes_owed_at: BTreeMap<Lane, Instant>,
+    /// When such a lane may next go ahead of its class.
+    early_at: Instant,
     sheds_until: Instant,
     /// Commands a second, and those taken since it was computed.
     rate: f64,
@@ -45,8 +60,55 @@ struct Queue<T> {
 impl<T> Queue<T> {
     fn delay(&self, now: Instant) -> Duration {
         self.waiting
-            .front()
-            .map_or(Duration::ZERO, |first| now - first.since)
+            .first_key_value()
+            .map_or(Duration::ZERO, |(_, first)| now - first.since)
+    }
+
+    /// The lane and the ticket of the next command.
+    fn next(&self, now: Instant) -> Option<(Lane, u64)> {
+        match self.delay(now) < TURNS_AFTER {
+            true => self.turns.oldest(),
+            false => self.turns.fairest(),
+        }
+    }
+
+    /// When the next command is owed a turn.
+    fn next_owed_at(&self, now: Instant) -> Instant {
+        let Some((lane, _)) = self.next(now).filter(|_| self.turns.lanes() > 1) else {
+            return self.owed_at;
+        };
+        let own = self.lanes_owed_at.get(&lane).copied();
+        let own = own.map_or(self.early_at, |at| at.max(self.early_at));
+        self.owed_at.min(own)
+    }
+
+    fn remove(&mut self, ticket: u64) -> Option<T> {
+        self.turns.remove(ticket);
+        Some(self.waiting.remove(&ticket)?.item)
+    }
+
+    /// Accounts for an evaluation of a class that gets one in so many parts of the time.
+    fn charge(&mut self, took: Duration, parts: u32, now: Instant) {
+        let after = |parts: u32| now + (took * parts).min(TURN_MAX);
+        let was_owed = self.owed_at <= now;
+        if was_owed {
+            self.owed_at = after(parts);
+        }
+        let Some(lane) = self.running.take() else {
+            return;
+        };
+        self.turns.charge(lane, took);
+        if self.lanes_owed_at.len() >= OWED_LANES_MAX {
+            self.lanes_owed_at.clear();
+        }
+        let is_owed = self.lanes_owed_at.get(&lane).is_none_or(|at| *at <= now);
+        if is_owed && !was_owed && self.early_at <= now {
+            self.early_at = after(EARLY_PARTS);
+        }
+        if is_owed {
+            let lanes = self.turns.lanes().clamp(1, OWED_LANES_MAX) as u32;
+            self.lanes_owed_at.insert(lane, after(parts * lanes));
+        }
     }
 
     fn rate(&mut self, now: Instant) -> f64 {
@@ -81,8 +143,12 @@ pub(super) struct Queues<T> {
 impl<T> Queues<T> {
     pub fn new(now: Instant) -> Queues<T> {
         let queue = |_| Queue {
-            waiting: VecDeque::new(),
+            waiting: BTreeMap::new(),
+            turns: Turns::default(),
+            running: None,
             owed_at: now,
+            lanes_owed_at: BTreeMap::new(),
+            early_at: now,
             sheds_until: now,
             rate: 0.0,
             taken: 0,
@@ -120,7 +186,7 @@ impl<T> Queues<T> {
     }
 
     /// Whether new work is refused. `at_node` commands with new work wait at all partitions.
-    pub fn sheds(&mut self, class: Class, at_node: usize, now: Instant) -> bool {
+    pub fn sheds(&mut self, class: Class, lane: Lane, at_node: usize, now: Instant) -> bool {
         let queue = &mut self.queues[class as usize];
         let (delay, target) = (queue.delay(now), QUEUE_DELAY_TARGET + 2 * self.commit_time);
         // Callers that wait for their answers limit the queue themselves.
@@ -132,56 +198,53 @@ impl<T> Queues<T> {
         if sheds {
             queue.sheds_until = now + SHEDDING_HOLD;
         }
-        sheds
+        sheds && queue.turns.fills_share(lane, length_max as usize)
     }
 
-    /// Takes a command that has waited too long in a queue that sheds.
+    /// Takes a command that has waited too long in a queue that sheds, unless its lane has the turn
+    /// while others wait too.
     pub fn pop_late(&mut self, now: Instant) -> Option<T> {
         let delay_max = QUEUE_DELAY_MAX + 2 * self.commit_time;
-        let is_late =
-            |queue: &&mut Queue<T>| now < queue.sheds_until && queue.delay(now) > delay_max;
-        Some(
-            self.queues
-                .iter_mut()
-                .find(is_late)?
-                .waiting
-                .pop_front()?
-                .item,
-        )
+        self.queues.iter_mut().find_map(|queue| {
+            let is_late = now < queue.sheds_until && queue.delay(now) > delay_max;
+            let oldest = queue.turns.oldest().filter(|_| is_late)?;
+            let is_spared = queue.turns.lanes() > 1 && queue.turns.fairest() == Some(oldest);
+            (!is_spared).then(|| queue.remove(oldest.1))?
+        })
     }
 
     /// Adds a command, and returns its ticket.
-    pub fn push(&mut self, class: Class, item: T, now: Instant) -> u64 {
+    pub fn push(&mut self, class: Class, lane: Lane, item: T, now: Instant) -> u64 {
         self.tickets += 1;
-        let waiting = Waiting {
-            ticket: self.tickets,
-            since: now,
-            item,
-        };
-        self.queues[class as usize].waiting.push_back(waiting);
+        let queue = &mut self.queues[class as usize];
+        queue.turns.push(lane, self.tickets);
+        queue
+            .waiting
+            .insert(self.tickets, Waiting { since: now, item });
         self.tickets
     }
 
+    /// Whether the last command was the first one of its lane, which may be owed a turn.
+    pub fn has_new_lane(&self, class: Class, lane: Lane) -> bool {
+        self.queues[class as usize].turns.waiting(lane) == 1
+    }
+
     pub fn remove(&mut self, class: Class, ticket: u64) -> Option<T> {
-        let waiting = &mut self.queues[class as usize].waiting;
-        let place = waiting
-            .binary_search_by_key(&ticket, |one| one.ticket)
-            .ok()?;
-        Some(waiting.remove(place)?.item)
+        self.queues[class as usize].remove(ticket)
     }
 
     pub fn drain(&mut self) -> Vec<T> {
-        let all = self
-            .queues
-            .iter_mut()
-            .flat_map(|queue| queue.waiting.drain(..));
+        let all = self.queues.iter_mut().flat_map(|queue| {
+            queue.turns = Turns::default();
+            std::mem::take(&mut queue.waiting).into_values()
+        });
         all.map(|one| one.item).collect()
     }
 
     fn class_ready_at(&self, class: Class, now: Instant) -> Option<Instant> {
         let queue = &self.queues[class as usize];
-        queue.waiting.front().map(|_| match class.is_new_work() {
-            true => self.reserved_until.min(queue.owed_at).max(self.paced_at),
+        (!queue.waiting.is_empty()).then(|| match class.is_new_work() {
+            true => (self.reserved_until.min(queue.next_owed_at(now))).max(self.paced_at),
             false => now,
         })
     }
@@ -199,22 +262,22 @@ impl<T> Queues<T> {
         let is_ready = |class: &Class| self.class_ready_at(*class, now).is_some_and(|at| at <= now);
         let ready = Class::ALL.into_iter().filter(is_ready);
         // The first class wins, unless one is owed its share.
-        let class = ready.min_by_key(|class| self.queues[*class as usize].owed_at.min(now))?;
+        let class =
+            ready.min_by_key(|class| self.queues[*class as usize].next_owed_at(now).min(now))?;
         if class.is_new_work() {
             self.paced_at = recent(self.paced_at, now, self.commit_time) + self.pace;
         }
         let queue = &mut self.queues[class as usize];
         queue.taken = queue.taken.saturating_add(1);
-        Some(queue.waiting.pop_front()?.item)
+        let (lane, ticket) = queue.next(now)?;
+        queue.running = class.is_new_work().then_some(lane);
+        queue.remove(ticket)
     }
 
     /// Accounts for the evaluation of a command.
     pub fn evaluated(&mut self, class: Class, is_completion: bool, took: Duration, now: Instant) {
-        let queue = &mut self.queues[class as usize];
-        if queue.owed_at <= now {
-            let parts = class.parts() * if class.is_new_work() { self.leaders } else { 1 };
-            queue.owed_at = now + (took * parts).min(TURN_MAX);
-        }
+        let parts = class.parts() * if class.is_new_work() { self.leaders } else { 1 };
+        self.queues[class as usize].charge(took, parts, now);
         if is_completion {
             self.completion_time = (self.completion_time * 255 + took.min(HORIZON)) / 256;
         } else if class.is_new_work() {
@@ -274,9 +337,9 @@ mod tests {
                 (refused, longest) = (0, Duration::ZERO);
             }
             for _ in 0..offer(queues.total()) {
-                match queues.sheds(Class::Start, queues.total(), now) {
+                match queues.sheds(Class::Start, Lane::default(), queues.total(), now) {
                     true => refused += 1,
-                    false => drop(queues.push(Class::Start, now, now)),
+                    false => drop(queues.push(Class::Start, Lane::default(), now, now)),
                 }
             }
             refused += std::iter::from_fn(|| queues.pop_late(now)).count();
@@ -301,13 +364,13 @@ mod tests {
         let start = Instant::now();
         let (mut queues, mut served) = (Queues::new(start), [0; 4]);
         for class in Class::ALL {
-            queues.push(class, class, start);
+            queues.push(class, Lane::default(), class, start);
         }
         for now in (0..10_000).map(|tick| start + MS * tick) {
             let class = queues.pop(now).unwrap();
             served[class as usize] += 1;
             queues.evaluated(class, false, MS, now);
-            queues.push(class, class, now);
+            queues.push(class, Lane::default(), class, now);
         }
         assert!(
             served[0] > 7_000 && served[1] > 1_900 && served[2].min(served[3]) > 90,
@@ -322,8 +385,54 @@ mod tests {
         queues.completion_time = MS;
         queues.evaluated(Class::Start, false, MS, now);
         queues.expect_completions("work", 10, now);
-        queues.push(Class::Start, (), now);
+        queues.push(Class::Start, Lane::default(), (), now);
         assert_eq!(queues.pop(now + MS * 30), None);
         assert_eq!(queues.pop(now + MS * 31), Some(()));
+    }
+
+    /// Offers starts of 20 ms at three times the capacity for a minute, and a start of 1 ms every
+    /// 250 ms. Returns the longest delay of these.
+    fn delay_beside_a_busy_process(has_completions: bool) -> Duration {
+        let start = Instant::now();
+        let [busy, quiet] = ["busy", "quiet"].map(|id| Lane::of(&Default::default(), id));
+        let (mut queues, mut free_at, mut longest) = (Queues::new(start), start, Duration::ZERO);
+        for tick in 0..60_000 {
+            let now = start + MS * tick;
+            for (lane, every) in [(busy, 7), (quiet, 250)] {
+                if tick % every != 0 {
+                    continue;
+                }
+                match queues.sheds(Class::Start, lane, queues.total(), now) {
+                    true => assert_eq!(lane, busy),
+                    false => drop(queues.push(Class::Start, lane, (Some(lane), now), now)),
+                }
+            }
+            if has_completions && queues.len(Class::Finish) == 0 {
+                queues.push(Class::Finish, Lane::default(), (None, now), now);
+            }
+            if now < free_at {
+                continue;
+            }
+            while let Some((lane, _)) = queues.pop_late(now) {
+                assert_eq!(lane, Some(busy));
+            }
+            let (lane, since) = queues.pop(now).expect("the partition is never idle");
+            let took = if lane == Some(busy) { MS * 20 } else { MS };
+            let class = lane.map_or(Class::Finish, |_| Class::Start);
+            free_at = now + took;
+            queues.evaluated(class, false, took, free_at);
+            if lane == Some(quiet) {
+                longest = longest.max(now - since);
+            }
+        }
+        longest
+    }
+
+    #[test]
+    fn quiet_process_is_neither_refused_nor_delayed_by_a_busy_one() {
+        for (has_completions, limit) in [(false, MS * 60), (true, MS * 500)] {
+            let delay = delay_beside_a_busy_process(has_completions);
+            assert!(delay <= limit, "{delay:?}");
+        }
     }
 }

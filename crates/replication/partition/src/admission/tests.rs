@@ -2,7 +2,7 @@
 
 use skep_protocol::values::{Checkpoint, Identity, Job, ProcessInstanceCreation};
 use skep_protocol::{
-    CheckpointIntent, IdentityIntent, JobIntent, Key, ProcessInstanceCreationIntent,
+    CheckpointIntent, IdentityIntent, JobBatchIntent, JobIntent, Key, ProcessInstanceCreationIntent,
 };
 
 use super::*;
@@ -66,6 +66,30 @@ fn write_rate_admits_commands_that_finish_work() {
     assert_eq!(admission.stats().shed, 1, "it raises OVERLOADED");
     let backup = Command::new(Key::NONE, CheckpointIntent::Create, Checkpoint::default());
     submit(&admission, backup).unwrap();
+}
+
+#[test]
+fn workers_get_jobs_while_limits_refuse_new_work() {
+    let by_rate = Admission::new(FlowControl {
+        records_per_second: Some(1),
+        ..FlowControl::default()
+    });
+    by_rate.wrote(5);
+    let by_count = Admission::new(FlowControl {
+        waiting_max: 2,
+        ..FlowControl::default()
+    });
+    let poll = || Command::new(Key::NONE, JobBatchIntent::Activate, JobBatch::default());
+    for admission in [&by_rate, &by_count] {
+        while submit(admission, start(0)).is_ok() {}
+        assert!(admission.may_activate());
+        submit(admission, poll()).unwrap();
+        submit(admission, poll()).unwrap();
+    }
+    // By themselves, they still keep to the limits.
+    by_rate.wrote(100);
+    assert_eq!(submit(&by_rate, poll()), Err(Refusal::WriteRate));
+    assert_eq!(submit(&by_count, poll()), Err(Refusal::Busy));
 }
 
 #[test]

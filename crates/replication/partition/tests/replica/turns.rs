@@ -8,7 +8,8 @@ use skep_bpmn::builder::ProcessBuilder;
 use skep_bpmn::shapes::large;
 use skep_partition::limits::BATCHES_IN_FLIGHT_MAX;
 use skep_protocol::{
-    Command, Key, LogEntry, MessageIntent, ProcessInstanceCreationIntent, RecordValue, values,
+    Command, Key, LogEntry, MessageIntent, ProcessInstanceCreationIntent, RecordValue, TimerIntent,
+    values,
 };
 
 /// Starts an instance that runs through a loop without end.
@@ -157,4 +158,93 @@ fn new_leader_continues_unfinished_work() {
     next.commit_all(epoch);
     assert!(next.replica.is_leading());
     assert!(steps(&next.run()[0]) > 100);
+}
+
+/// Starts instances of a new process that waits for a timer.
+fn waiting(place: &mut Place, id: &str, duration: &str, count: usize) {
+    place.deploy(
+        &ProcessBuilder::new(id)
+            .start()
+            .timer_catch(&format!("{id}-timer"), duration)
+            .xml(),
+    );
+    for _ in 0..count {
+        let creation = values::ProcessInstanceCreation {
+            bpmn_process_id: id.to_owned(),
+            version: -1,
+            ..Default::default()
+        };
+        let intent = ProcessInstanceCreationIntent::Create;
+        place.submit(Command::new(Key::NONE, intent, creation));
+    }
+    place.settle();
+    place.flush_all();
+}
+
+/// The elements whose timers fire within a few seconds after a minute has passed.
+fn fired(place: &mut Place) -> Vec<String> {
+    let before = place.log.len();
+    place.now += 60_000;
+    for _ in 0..100 {
+        place.now += 20;
+        let proposed = place.run();
+        place.commit_all(proposed);
+        place.flush_all();
+    }
+    let records =
+        place.log[before..]
+            .iter()
+            .flat_map(|entry| match LogEntry::decode(entry).unwrap() {
+                LogEntry::Batch(batch) => batch.records,
+                _ => Vec::new(),
+            });
+    let timers = records.filter_map(|record| match record.value {
+        RecordValue::Timer(timer) if record.intent == TimerIntent::Triggered.into() => {
+            Some(timer.target_element_id)
+        }
+        _ => None,
+    });
+    timers.collect()
+}
+
+#[test]
+fn timer_of_a_quiet_process_overtakes_those_of_a_busy_one() {
+    let mut place = Place::new(&[]);
+    place.lead();
+    waiting(&mut place, "busy", "PT1S", SIZE);
+    waiting(&mut place, "quiet", "PT2S", 1);
+    let fired = fired(&mut place);
+    assert_eq!(fired.len(), SIZE + 1);
+    let ahead = fired.iter().position(|id| id == "quiet-timer").unwrap();
+    assert!(ahead < SIZE / 4, "{ahead}");
+}
+
+#[test]
+fn few_timers_fire_in_the_order_of_their_dates() {
+    let mut place = Place::new(&[]);
+    place.lead();
+    waiting(&mut place, "late", "PT3S", 2);
+    waiting(&mut place, "early", "PT1S", 2);
+    assert_eq!(
+        fired(&mut place),
+        ["early-timer", "early-timer", "late-timer", "late-timer"]
+    );
+}
+
+#[test]
+fn timer_of_a_called_process_keeps_its_order_with_that_of_its_caller() {
+    let mut place = Place::new(&[]);
+    place.lead();
+    waiting(&mut place, "called", "PT9S", 0);
+    let caller = ProcessBuilder::new("p")
+        .start()
+        .element("callActivity", "call", "")
+        .extension(r#"<zeebe:calledElement processId="called"/>"#)
+        .timer_boundary("deadline", "call", "timeDuration", "PT1S");
+    place.deploy(&caller.xml());
+    for _ in 0..2_000 {
+        place.submit(Place::creation(""));
+    }
+    place.settle();
+    assert_eq!(fired(&mut place), ["deadline"; 2_000]);
 }
