@@ -27,6 +27,13 @@ pub enum ErrorKind {
     InvalidRequest,
 }
 
+impl ErrorKind {
+    /// Whether an established connection has ended.
+    pub const fn is_disconnect(self) -> bool {
+        matches!(self, ErrorKind::Closed | ErrorKind::Interrupted)
+    }
+}
+
 /// A failed request. [`causes`] gives its full text.
 #[derive(Debug)]
 pub struct Error {

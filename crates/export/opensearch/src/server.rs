@@ -184,13 +184,10 @@ impl Server {
         let runtime = self.runtime.as_ref().expect("it is taken only on drop");
         let (body, first) = (Bytes::from(body), self.node);
         loop {
-            let mut answer = runtime.block_on(self.attempt(method, path, &body));
-            // Nothing polls an idle connection, so only its next use shows that it was closed.
-            if let Err(SearchError::Unreachable(ErrorKind::Closed | ErrorKind::Interrupted, _)) =
-                answer
-            {
-                answer = runtime.block_on(self.attempt(method, path, &body));
-            }
+            let answer = skep_exporter::with_reconnect(
+                |error| matches!(error, SearchError::Unreachable(kind, _) if kind.is_disconnect()),
+                || runtime.block_on(self.attempt(method, path, &body)),
+            );
             if answer
                 .as_ref()
                 .is_ok_and(|answer| !matches!(answer.status, 502..=504))

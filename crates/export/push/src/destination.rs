@@ -21,6 +21,9 @@ pub enum SendError {
     /// It was refused for its size, so a smaller one may be accepted.
     #[error("{0}")]
     TooLarge(String),
+    /// Its connection has ended, and the next attempt gets a new one. The sink may have stored it.
+    #[error("{0}")]
+    Disconnected(String),
     /// Anything else. The sink may have stored it.
     #[error("{0}")]
     Failed(String),

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use skep_exporter::Reduction;
-use skep_exporter::{ExportError, Exported, Exporter, Filter, Mark};
+use skep_exporter::{ExportError, Exported, Exporter, Filter, Mark, with_reconnect};
 use skep_protocol::{Intent, Need, PartitionId, RecordType, TimelineName, ValueType};
 use tracing::warn;
 
@@ -131,7 +131,10 @@ impl PushExporter {
         if self.acknowledged.contains(&batch.id()) {
             return Ok(false);
         }
-        self.destination.send(index, batch)?;
+        with_reconnect(
+            |error| matches!(error, SendError::Disconnected(_)),
+            || self.destination.send(index, batch),
+        )?;
         if self.acknowledged.len() < ACKNOWLEDGED_MAX {
             self.acknowledged.insert(batch.id());
         }

@@ -88,7 +88,7 @@ impl Kafka {
             none => none.insert(Blocking::new()?),
         };
         let result = runtime.run(work(&mut self.producer));
-        if let Err(SendError::Failed(_)) = result {
+        if let Err(SendError::Failed(_) | SendError::Disconnected(_)) = result {
             self.disconnect();
         }
         result

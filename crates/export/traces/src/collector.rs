@@ -44,6 +44,8 @@ pub enum SetupError {
 pub(crate) enum Retry {
     /// After at least this time.
     After(Duration),
+    /// On a new connection, since this one has ended.
+    Reconnect,
     /// No: none of its spans will be accepted.
     Never,
     /// No: the collector has accepted all but this number of spans.
@@ -130,11 +132,18 @@ impl Collector {
     pub async fn export(&mut self, body: Bytes) -> Result<(), Failure> {
         let limit = self.config.timeout;
         let answer = tokio::time::timeout(limit, self.exchange(body)).await;
-        let answer = answer.unwrap_or_else(|_| Err(format!("no answer within {limit:?}")));
-        let answer = answer.map_err(|cause| {
+        let later = Retry::After(Duration::ZERO);
+        let answer = match answer {
+            Ok(Ok(answer)) => Ok(answer),
+            Ok(Err(error)) if error.kind().is_disconnect() => {
+                Err((causes(&error), Retry::Reconnect))
+            }
+            Ok(Err(error)) => Err((causes(&error), later)),
+            Err(_) => Err((format!("no answer within {limit:?}"), later)),
+        };
+        let answer = answer.map_err(|(cause, retry)| {
             self.client = None;
-            let problem = format!("cannot be reached: {cause}");
-            self.failure(&problem, Retry::After(Duration::ZERO))
+            self.failure(&format!("cannot be reached: {cause}"), retry)
         })?;
         let message = match self.config.protocol {
             OtlpProtocol::Grpc if answer.status.is_success() => self.grpc_message(&answer)?,
@@ -152,7 +161,7 @@ impl Collector {
         }
     }
 
-    async fn exchange(&mut self, body: Bytes) -> Result<Answer, String> {
+    async fn exchange(&mut self, body: Bytes) -> Result<Answer, skep_http_client::Error> {
         let client = self.client.get_or_insert_with(|| {
             let (connector, timeout) = (self.connector.clone(), self.config.timeout);
             match self.config.protocol {
@@ -164,13 +173,12 @@ impl Collector {
         *request.method_mut() = Method::POST;
         *request.uri_mut() = self.uri.clone();
         *request.headers_mut() = self.headers.clone();
-        let response = client.stream(request).await;
-        let (head, mut frames) = response.map_err(|error| causes(&error))?.into_parts();
+        let (head, mut frames) = client.stream(request).await?.into_parts();
         let (mut headers, mut body) = (head.headers, Vec::new());
         while body.len() < RESPONSE_BYTES_MAX
             && let Some(frame) = frames.frame().await
         {
-            match frame.map_err(|error| causes(&error))?.into_data() {
+            match frame?.into_data() {
                 Ok(data) => body.extend_from_slice(&data),
                 Err(other) => headers.extend(other.into_trailers().unwrap_or_default()),
             }

@@ -1,10 +1,11 @@
 //! The thread that sends the queue's spans, and repeats requests as OTLP prescribes.
 
 use prost::Message;
+use skep_exporter::with_reconnect;
 use skep_system::backoff::Backoff;
 use tokio::runtime::Runtime;
 
-use crate::collector::{Collector, Retry};
+use crate::collector::{Collector, Failure, Retry};
 use crate::limits::{ATTEMPTS_MAX, RETRY_MAX, RETRY_MIN};
 use crate::otlp::{ExportRequest, Resource, ResourceSpans, Scope, ScopeSpans};
 use crate::queue::{Chunk, Queue};
@@ -29,7 +30,11 @@ impl Sender {
         let body = self.collector.body(self.request(chunks));
         let mut backoff = Backoff::new(RETRY_MIN, RETRY_MAX);
         for _ in 0..ATTEMPTS_MAX {
-            let Err(failure) = self.runtime.block_on(self.collector.export(body.clone())) else {
+            let sent = with_reconnect(
+                |failure: &Failure| failure.retry == Retry::Reconnect,
+                || self.runtime.block_on(self.collector.export(body.clone())),
+            );
+            let Err(failure) = sent else {
                 queue.set_failure(None);
                 return 0;
             };
@@ -37,7 +42,8 @@ impl Sender {
             match failure.retry {
                 Retry::Rejected(spans) => return spans,
                 Retry::After(asked) if queue.pause(backoff.pause().max(asked)) => {}
-                Retry::After(_) | Retry::Never => break,
+                Retry::Reconnect if queue.pause(backoff.pause()) => {}
+                Retry::After(_) | Retry::Reconnect | Retry::Never => break,
             }
             backoff.advance();
         }

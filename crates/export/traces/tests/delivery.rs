@@ -177,6 +177,17 @@ fn unavailable_collector_gets_the_request_again() {
 }
 
 #[test]
+fn closed_connection_is_replaced_without_an_outage() {
+    let mut setup = Setup::new();
+    setup.export(3);
+    let first = setup.receive().spans;
+    let second = setup.receive();
+    setup.exporter.flush().unwrap();
+    assert_eq!(setup.exporter.outage(), None);
+    assert_eq!(second.answer("200 OK", b""), first);
+}
+
+#[test]
 fn refused_spans_are_counted_and_no_secret_is_shown() {
     let mut setup = Setup::new();
     let refusal = RpcStatus {

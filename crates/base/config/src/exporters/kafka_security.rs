@@ -68,6 +68,15 @@ fn tls(properties: &mut Properties<'_>) -> Result<KafkaTls, ConfigError> {
     properties.parse(name, "https: host names are always verified", |text| {
         text.eq_ignore_ascii_case("https").then_some(())
     })?;
+    // Skep speaks both versions, as the Java producer does with these values.
+    properties.parse("ssl.protocol", "TLS, TLSv1.2 or TLSv1.3", |text| {
+        ["TLS", "TLSv1.2", "TLSv1.3"].contains(&text).then_some(())
+    })?;
+    let expected = "TLSv1.2,TLSv1.3: the server chooses between them";
+    properties.parse("ssl.enabled.protocols", expected, |text| {
+        let is_enabled = |version| text.split(',').any(|one| one.trim() == version);
+        (is_enabled("TLSv1.2") && is_enabled("TLSv1.3")).then_some(())
+    })?;
     Ok(KafkaTls {
         truststore: store(properties, "ssl.truststore")?,
         keystore: store(properties, "ssl.keystore")?,

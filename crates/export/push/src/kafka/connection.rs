@@ -82,6 +82,7 @@ impl Connection {
         let limit = self.timeout + RESPONSE_GRACE + std::mem::take(&mut self.throttle);
         let response = timeout(limit, self.messenger.request(request)).await;
         self.used_at = Instant::now();
+        let has_ended = matches!(response, Ok(Err(_)));
         let reason = match response {
             Ok(Ok(response)) => return Ok(response),
             Ok(Err(error)) => format!(
@@ -93,7 +94,10 @@ impl Connection {
                 self.timeout
             ),
         };
-        Err(failure(&self.address, &reason))
+        Err(match failure(&self.address, &reason) {
+            SendError::Failed(reason) if has_ended => SendError::Disconnected(reason),
+            other => other,
+        })
     }
 }
 

@@ -9,7 +9,10 @@ pub const BATCH_BYTES: usize = 256 << 10;
 /// The largest response is the metadata of one topic, with some 50 bytes for each partition.
 pub const RESPONSE_BYTES_MAX: usize = 4 << 20;
 
-/// A connection that was idle for longer is replaced: Kafka and load balancers close idle ones.
+/// Age at which a topic's partitions are read again, as the Java producer does.
+pub const METADATA_AGE_MAX: Duration = Duration::from_secs(300);
+
+/// A connection that was idle for longer is replaced: firewalls drop idle ones without a notice.
 pub const IDLE_MAX: Duration = Duration::from_secs(60);
 
 /// Interval of the requests for the leader of a topic that is being created or moved.

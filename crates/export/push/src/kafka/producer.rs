@@ -14,7 +14,7 @@ use skep_config::KafkaConfig;
 use skep_protocol::PartitionId;
 
 use crate::kafka::connection::Connection;
-use crate::kafka::limits::{FALLBACKS_MAX, LEADER_POLL, THROTTLE_MAX};
+use crate::kafka::limits::{FALLBACKS_MAX, LEADER_POLL, METADATA_AGE_MAX, THROTTLE_MAX};
 use crate::kafka::request::Produce;
 
 /// The connections of one partition of Skep.
@@ -33,6 +33,7 @@ pub(crate) struct Producer {
 struct Leader {
     address: String,
     topic_partition: i32,
+    found_at: Instant,
 }
 
 /// Why one attempt has failed.
@@ -94,6 +95,7 @@ impl Producer {
         let known = self.leaders.get(request.topic).filter(|leader| {
             let connection = self.connections.get(&leader.address);
             connection.is_some_and(|connection| !connection.is_stale())
+                && leader.found_at.elapsed() < METADATA_AGE_MAX
         });
         let leader = match known {
             Some(leader) => leader.clone(),
@@ -128,6 +130,7 @@ impl Producer {
         let leader = Leader {
             address: address(broker.ok_or(Failure::Refused(Code::LeaderNotAvailable))?),
             topic_partition: index,
+            found_at: Instant::now(),
         };
         self.leaders.insert(name.to_owned(), leader.clone());
         Ok(leader)

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use crate::{Batch, BatchLimits, Blocking, Destination, SendError};
 use bytes::{Bytes, BytesMut};
@@ -12,7 +13,7 @@ use skep_protocol::{Intent, PartitionId, RecordType};
 use skep_system::clock::now_ms;
 
 use crate::webhook::Endpoint;
-use crate::webhook::limits::{BATCH_BYTES, CONNECT_TIMEOUT, DRAIN_TIMEOUT};
+use crate::webhook::limits::{BATCH_BYTES, CONNECT_TIMEOUT, DRAIN_TIMEOUT, RETRY_AFTER_MAX};
 
 /// The client of one partition.
 pub(crate) struct Webhook {
@@ -23,6 +24,8 @@ pub(crate) struct Webhook {
     buffer: BytesMut,
     /// Whether the receiver has accepted a request of this process.
     is_verified: bool,
+    /// Until when the receiver wants no request, and its last answer.
+    paused: Option<(Instant, String)>,
 }
 
 /// The content of a request.
@@ -42,6 +45,7 @@ impl Webhook {
             session: None,
             buffer: BytesMut::new(),
             is_verified: false,
+            paused: None,
         }
     }
 
@@ -67,27 +71,39 @@ impl Webhook {
             let reason = format!("maxRequestSize is {bytes_max} bytes. Raise it");
             return Err(SendError::TooLarge(reason));
         }
+        if let Some((_, reason)) = self.paused.as_ref().filter(|it| Instant::now() < it.0) {
+            return Err(SendError::Failed(reason.clone()));
+        }
         let (client, runtime) = self.session.as_ref().expect("connected first");
-        let mut status = runtime.run(exchange(client, endpoint, id, &body));
-        // Nothing polls an idle connection, so only its next use shows that it was closed.
-        if let Err(ErrorKind::Closed | ErrorKind::Interrupted) =
-            status.as_ref().map_err(Error::kind)
-        {
-            status = runtime.run(exchange(client, endpoint, id, &body));
+        let answer = runtime.run(exchange(client, endpoint, id, &body));
+        let (status, pause) = answer.map_err(|error| unanswered(&endpoint.name, &error))?;
+        let result = interpret(&endpoint.name, status);
+        if let (Err(SendError::Failed(reason)), Some(pause)) = (&result, pause) {
+            self.paused = Some((Instant::now() + pause, reason.clone()));
         }
-        match status {
-            Ok(status) => interpret(&endpoint.name, status),
-            Err(error) => Err(unanswered(&endpoint.name, &error)),
-        }
+        result
     }
 }
 
+/// The pause that a `Retry-After` asks for, in seconds or with a date.
+fn pause(retry_after: &str, now: jiff::Timestamp) -> Option<Duration> {
+    let pause = match retry_after.trim().parse() {
+        Ok(seconds) => Duration::from_secs(seconds),
+        Err(_) => {
+            let time = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(retry_after);
+            now.duration_until(time.ok()?).try_into().ok()?
+        }
+    };
+    Some(pause.min(RETRY_AFTER_MAX))
+}
+
+/// Returns the status, and the pause that the receiver asks for.
 async fn exchange(
     client: &Client,
     endpoint: &Endpoint,
     id: &str,
     body: &Bytes,
-) -> Result<StatusCode, Error> {
+) -> Result<(StatusCode, Option<Duration>), Error> {
     let seconds = now_ms() / 1000;
     let signature = endpoint.signer.sign(id, seconds, body);
     let mut request = Request::new(Full::new(body.clone()).map_err(io::Error::other).boxed());
@@ -103,7 +119,10 @@ async fn exchange(
     let drain = async { while let Some(Ok(_)) = body.frame().await {} };
     // The status alone decides, however long or broken the body is.
     let _ = tokio::time::timeout(DRAIN_TIMEOUT, drain).await;
-    Ok(head.status)
+    let now = jiff::Timestamp::from_millisecond(now_ms().cast_signed()).unwrap_or_default();
+    let retry_after = head.headers.get(http::header::RETRY_AFTER);
+    let pause = retry_after.and_then(|value| pause(value.to_str().ok()?, now));
+    Ok((head.status, pause))
 }
 
 fn interpret(name: &str, status: StatusCode) -> Result<(), SendError> {
@@ -132,10 +151,11 @@ fn unanswered(name: &str, error: &Error) -> SendError {
         }
         _ => "Check url, and that the receiver runs",
     };
-    SendError::Failed(format!(
-        "the webhook at {name}: {}. {advice}",
-        causes(error)
-    ))
+    let reason = format!("the webhook at {name}: {}. {advice}", causes(error));
+    match error.kind().is_disconnect() {
+        true => SendError::Disconnected(reason),
+        false => SendError::Failed(reason),
+    }
 }
 
 impl Destination for Webhook {
@@ -183,5 +203,24 @@ impl Destination for Webhook {
             timestamp: batch.timestamp(),
             records: batch.joined(),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn retry_after_is_read_in_both_forms_and_limited() {
+        let now = "2027-01-03T10:00:00Z".parse().unwrap();
+        for (text, seconds) in [
+            ("30", Some(30)),
+            ("Sun, 03 Jan 2027 10:01:00 GMT", Some(60)),
+            ("Sun, 03 Jan 2027 09:00:00 GMT", None),
+            ("86400", Some(RETRY_AFTER_MAX.as_secs())),
+            ("soon", None),
+        ] {
+            assert_eq!(pause(text, now), seconds.map(Duration::from_secs), "{text}");
+        }
     }
 }

@@ -20,3 +20,6 @@ pub const SECRETS_MAX: usize = 3;
 
 /// Extra headers; servers commonly refuse more than 100 in all.
 pub const HEADERS_MAX: usize = 64;
+
+/// The longest pause for a `Retry-After`. The log is kept meanwhile, and may fill the disk.
+pub const RETRY_AFTER_MAX: Duration = Duration::from_secs(300);

@@ -17,6 +17,8 @@ struct Sink {
     /// Requests that it still accepts.
     quota: usize,
     refusals: usize,
+    /// Requests that find their connection closed.
+    disconnects: usize,
 }
 
 type Shared = Arc<Mutex<Sink>>;
@@ -41,6 +43,10 @@ impl Destination for Client {
 
     fn send(&mut self, _: usize, batch: Batch<'_>) -> Result<(), SendError> {
         let mut sink = self.0.lock().unwrap();
+        if let Some(left) = sink.disconnects.checked_sub(1) {
+            sink.disconnects = left;
+            return Err(SendError::Disconnected("closed".into()));
+        }
         if batch.joined().len() > sink.bytes_max {
             sink.refusals += 1;
             return Err(SendError::TooLarge("413".into()));
@@ -170,4 +176,14 @@ fn other_records_at_acknowledged_positions_are_sent() {
     sink.lock().unwrap().quota = 2;
     run(&mut exporter, &[12; 20]).unwrap();
     assert_eq!(sink.lock().unwrap().records.len(), 30);
+}
+
+#[test]
+fn one_closed_connection_is_no_failure() {
+    let (mut exporter, sink) = exporter(usize::MAX);
+    sink.lock().unwrap().disconnects = 2;
+    run(&mut exporter, &[10; 20]).unwrap_err();
+    sink.lock().unwrap().disconnects = 1;
+    run(&mut exporter, &[10; 20]).unwrap();
+    assert_each_once(&sink, 20);
 }
