@@ -334,11 +334,13 @@ impl Membership {
 
     /// Why partitions would have no quorum or no history without this broker.
     pub fn stop_obstacles(&self) -> Vec<String> {
-        quorum::stop_obstacles(
-            &self.config,
-            &self.writing(self.peers()),
-            self.config.node_id,
-        )
+        self.obstacles(&self.writing(self.peers()), self.config.node_id)
+    }
+
+    fn obstacles(&self, writing: &Reports, broker: u32) -> Vec<String> {
+        let mut obstacles = quorum::stop_obstacles(&self.config, writing, broker);
+        obstacles.extend(quorum::link_obstacles(&self.config, writing, broker));
+        obstacles
     }
 
     /// Leaves out the brokers that vote but cannot help to commit.
@@ -349,6 +351,9 @@ impl Membership {
             .map(|(node, heard)| (node, &heard.vitals))
             .chain([(self.router.own, &observed.own)]);
         for (node, _) in all.filter(|(_, vitals)| vitals.is_stalled()) {
+            reports.remove(&node.0);
+        }
+        for node in self.router.nodes.unstable() {
             reports.remove(&node.0);
         }
         reports
@@ -394,7 +399,7 @@ impl Membership {
             replicas: select(&|id| layout.keeps(broker, id)),
             votes: select(&|id| reports.get(&broker).is_some_and(|it| it.votes_in(id))),
             leads: select(&|id| view.leader(PartitionId(id)) == Some(NodeId(broker))),
-            safe_to_stop: quorum::stop_obstacles(&self.config, &writing, broker).is_empty(),
+            safe_to_stop: self.obstacles(&writing, broker).is_empty(),
         });
         all.collect()
     }

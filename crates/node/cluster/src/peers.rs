@@ -195,6 +195,14 @@ impl Peers {
         brokers
     }
 
+    /// The brokers whose connection keeps breaking.
+    pub fn unstable(&self) -> Vec<NodeId> {
+        self.transport
+            .get()
+            .map(Transport::unstable)
+            .unwrap_or_default()
+    }
+
     /// The connected brokers, including those that are no members.
     pub fn connected_brokers(&self) -> Vec<NodeId> {
         let connected = self.transport.get().map(Transport::connected);

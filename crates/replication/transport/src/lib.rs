@@ -19,6 +19,7 @@
 //! **Absent on purpose**: the content of messages, and the members of the cluster, which are
 //! configuration.
 
+mod breaks;
 mod connection;
 mod dial;
 mod error;

@@ -69,6 +69,14 @@ pub const PING_INTERVAL: Duration = Duration::from_millis(500);
 /// failed.
 pub const SILENCE_MAX: Duration = Duration::from_secs(3);
 
+/// A link is unstable if it has broken this often within that period: more often than one outage or
+/// one pause of a process explains.
+pub const BREAKS_MIN: usize = 3;
+/// See [`BREAKS_MIN`].
+pub const BREAKS_PERIOD: Duration = Duration::from_secs(30);
+/// How long after the last break that holds: longer than a bad link needs to break again.
+pub const BREAKS_REPORTED: Duration = Duration::from_secs(15);
+
 /// First pause before a node is dialled again; it doubles up to [`REDIAL_MAX`]. So a restarted node
 /// is found soon, and an absent one costs little.
 pub const REDIAL_MIN: Duration = Duration::from_millis(50);

@@ -222,6 +222,12 @@ impl Transport {
         self.shared.peers.nodes()
     }
 
+    /// The brokers whose connection keeps breaking, whether or not there is one at present.
+    pub fn unstable(&self) -> Vec<NodeId> {
+        let now = std::time::Instant::now();
+        self.shared.peers.breaks().unstable(now)
+    }
+
     /// Closes the connection to a node, which may connect again.
     pub fn disconnect(&self, node: NodeId) {
         if let Some(connection) = self.shared.peers.get(node) {

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
 
 use skep_protocol::NodeId;
 use tokio::sync::Notify;
 
+use crate::breaks::Breaks;
 use crate::connection::Connection;
-use crate::hello::Identity;
+use crate::hello::{GATEWAY_MIN, Identity};
 use crate::limits::PEERS_MAX;
 use crate::node::Handler;
 
@@ -27,6 +29,7 @@ pub(crate) struct Peers {
     connected: Mutex<BTreeMap<NodeId, Arc<Connection>>>,
     /// The last expelled process of each broker, with the reason.
     expelled: Mutex<BTreeMap<NodeId, (u64, String)>>,
+    breaks: Mutex<Breaks>,
     presence: Mutex<Presence>,
     ended: Notify,
 }
@@ -38,6 +41,7 @@ impl Peers {
             handler,
             connected: Mutex::default(),
             expelled: Mutex::default(),
+            breaks: Mutex::default(),
             presence: Mutex::new(Presence::Member),
             ended: Notify::new(),
         }
@@ -47,6 +51,10 @@ impl Peers {
         self.connected
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn breaks(&self) -> MutexGuard<'_, Breaks> {
+        self.breaks.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn get(&self, node: NodeId) -> Option<Arc<Connection>> {
@@ -148,12 +156,17 @@ impl Peers {
         if self.presence() != Presence::Member {
             return false;
         }
+        let mut is_simultaneous = false;
         if let Some(old) = connected.get(&node) {
+            is_simultaneous = old.peer.life == new.peer.life && old.dialled_by != new.dialled_by;
             if excludes(old, &new.peer) || !self.is_preferred(new, old) {
                 return false;
             }
             old.close();
             self.handler.disconnected(node);
+        }
+        if node < GATEWAY_MIN && !is_simultaneous {
+            self.breaks().connected(node, new.peer.life, Instant::now());
         }
         connected.insert(node, Arc::clone(new));
         self.handler.connected(&new.peer);
@@ -184,7 +197,7 @@ fn excludes(old: &Connection, new: &Identity) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::hello::{GATEWAY_MIN, Shape};
+    use crate::hello::Shape;
     use crate::testkit::Nothing;
 
     #[test]

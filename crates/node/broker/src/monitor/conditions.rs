@@ -58,8 +58,14 @@ impl Findings {
     /// Checks what gateways and brokers have in common.
     pub fn check_node(&mut self, router: &Router) {
         let (local, topology) = (&router.local, router.view.topology());
+        let unstable = router.nodes.unstable();
         for &node in topology.members() {
-            if topology
+            if unstable.iter().any(|other| other.0 == node) {
+                self.add(
+                    Kind::BrokerUnreachable,
+                    format!("The connection to broker {node} keeps breaking, as it does with a wrong MTU or heavy packet loss"),
+                );
+            } else if topology
                 .brokers()
                 .iter()
                 .all(|broker| broker.node.0 != node)

@@ -26,6 +26,28 @@ pub(super) fn stop_obstacles(config: &BrokerConfig, reports: &Reports, broker: u
         .collect()
 }
 
+/// Why the others, although they have the votes, could not elect a leader without this broker.
+pub(super) fn link_obstacles(config: &BrokerConfig, reports: &Reports, broker: u32) -> Vec<String> {
+    // Reports are some seconds old, and that of an earlier release names no connections.
+    let reaches = |one: u32, other: u32| {
+        let report = &reports[&one];
+        report.is_partial || report.connected.contains(&other)
+    };
+    let kept = groups(config).filter(|group| group.brokers.contains(&broker));
+    kept.filter_map(|group| {
+        let (id, mut voters) = (group.id, group.brokers.clone());
+        voters.retain(|one| *one != broker && reports.get(one).is_some_and(|it| it.votes_in(id)));
+        let can_lead = |&leader: &u32| {
+            let follows = |&&one: &&u32| one == leader || reaches(leader, one) || reaches(one, leader);
+            voters.iter().filter(follows).count() >= group.quorum()
+        };
+        (voters.len() >= group.quorum() && !voters.iter().any(can_lead)).then(|| format!(
+            "Partition {id} has no quorum without broker {broker}, because brokers {voters:?} cannot reach each other. Repair the network between them"
+        ))
+    })
+    .collect()
+}
+
 impl Group {
     pub fn quorum(&self) -> usize {
         quorum::majority(self.brokers.len())

@@ -4,7 +4,7 @@
 
 use skep_config::{BrokerConfig, Source};
 
-use super::quorum::{groups, stop_obstacles};
+use super::quorum::{groups, link_obstacles, stop_obstacles};
 use super::rejoin::Situation;
 use super::report::{Replica, Report, Reports};
 
@@ -61,6 +61,17 @@ fn stop_is_safe_only_if_others_have_a_quorum_and_the_history() {
             "{letters}"
         );
     }
+}
+
+#[test]
+fn stop_is_safe_only_if_the_others_reach_each_other() {
+    let mut reports = reports("vvv");
+    let mut is_safe = |broker, connected: &[u32]| {
+        reports.get_mut(&broker).unwrap().connected = connected.iter().copied().collect();
+        link_obstacles(&config(), &reports, 0).is_empty()
+    };
+    assert!(!is_safe(1, &[0, 1]) && !is_safe(2, &[0, 2]));
+    assert!(is_safe(2, &[0, 1, 2]));
 }
 
 #[test]
