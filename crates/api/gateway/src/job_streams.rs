@@ -6,6 +6,8 @@
 //!   after the first [`JobStreams::join`].
 //! - A job is activated only if a client has room for it. Jobs that a client did not take before it
 //!   left are returned.
+//! - The jobs that wait for a client count against the memory budget. Without memory, it gets one at
+//!   a time.
 //! - A client does not get a job that it still holds.
 
 mod listing;
@@ -18,8 +20,10 @@ use std::hash::BuildHasher;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use prost::Message as _;
 use skep_protocol::access::JobScope;
 use skep_protocol::values::{HeldJob, HeldStatus};
+use skep_system::memory::{Pool, Reservation};
 use tokio::sync::{Notify, mpsc};
 use tokio::time::Instant;
 use tonic::Status;
@@ -50,6 +54,9 @@ pub struct Registration {
 /// An item of a client's stream.
 pub type Item = Result<ActivatedJob, Status>;
 
+/// An item that waits for its client, with its memory.
+pub type Buffered = (Item, Option<Reservation>);
+
 impl Registration {
     /// How long a job stays activated.
     pub const fn job_timeout(&self) -> Duration {
@@ -59,13 +66,23 @@ impl Registration {
 
 #[derive(Debug)]
 struct Client {
-    sender: mpsc::Sender<Item>,
+    sender: mpsc::Sender<Buffered>,
     window: Window,
+    /// Whether there was no memory for its last job.
+    lacks_memory: bool,
 }
 
 impl Client {
     fn room(&self) -> usize {
-        self.sender.capacity().min(self.window.room())
+        let places = match self.lacks_memory {
+            true => usize::from(self.is_drained()),
+            false => self.sender.capacity(),
+        };
+        places.min(self.window.room())
+    }
+
+    fn is_drained(&self) -> bool {
+        self.sender.capacity() == self.sender.max_capacity()
     }
 }
 
@@ -93,7 +110,13 @@ pub enum Pushed {
 impl Clients {
     /// Gives a job that was activated for `timeout` to the next client with room. It occupies that
     /// client's window if it `is_tracked`.
-    pub fn push(&mut self, job: ActivatedJob, timeout: i64, is_tracked: bool) -> Pushed {
+    pub fn push(
+        &mut self,
+        job: ActivatedJob,
+        timeout: i64,
+        is_tracked: bool,
+        pool: &Arc<Pool>,
+    ) -> Pushed {
         let earlier = self
             .all
             .iter()
@@ -107,12 +130,22 @@ impl Clients {
         let mut refusal = Pushed::NoRoom;
         for _ in 0..self.all.len() {
             self.turn = (self.turn + 1) % self.all.len();
-            let Client { sender, window } = &mut self.all[self.turn];
+            let is_drained = self.all[self.turn].is_drained();
+            let Client {
+                sender,
+                window,
+                lacks_memory,
+            } = &mut self.all[self.turn];
             if window.get(job.key).is_some() {
                 refusal = Pushed::Duplicate;
             } else if window.room() > 0
                 && let Ok(place) = sender.try_reserve()
             {
+                let memory = pool.for_buffer(job.encoded_len()).ok();
+                *lacks_memory = memory.is_none();
+                if *lacks_memory && !is_drained {
+                    continue;
+                }
                 if is_tracked {
                     let held = HeldJob {
                         key: job.key,
@@ -122,7 +155,7 @@ impl Clients {
                     };
                     window.add(held, Instant::now());
                 }
-                place.send(Ok(job));
+                place.send((Ok(job), memory));
                 return Pushed::Sent;
             }
         }
@@ -190,7 +223,7 @@ struct Registrations {
 #[derive(Debug)]
 pub struct Joined {
     /// The jobs for this client.
-    pub jobs: mpsc::Receiver<Item>,
+    pub jobs: mpsc::Receiver<Buffered>,
     /// To be notified when the client has taken a job or has left.
     pub room: Arc<Notify>,
     /// Whether this is the registration's first client, so that a task has to be started.
@@ -215,7 +248,11 @@ impl JobStreams {
         let clients = open.entry(registration.clone()).or_default();
         let (sender, jobs) = mpsc::channel(STREAM_JOBS_BUFFERED_MAX);
         let window = Window::new(registration.job_timeout(), initial_window);
-        clients.all.push(Client { sender, window });
+        clients.all.push(Client {
+            sender,
+            window,
+            lacks_memory: false,
+        });
         clients.room.notify_one();
         Joined {
             jobs,
@@ -262,13 +299,15 @@ impl JobStreams {
         let clients = self.lock().open.remove(registration);
         for client in clients.into_iter().flat_map(|clients| clients.all) {
             // If a client's buffer is full, its stream ends without the status.
-            let _ = client.sender.try_send(Err(status.clone()));
+            let _ = client.sender.try_send((Err(status.clone()), None));
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use skep_system::memory::Budget;
+
     use super::*;
 
     fn registration() -> Registration {
@@ -288,7 +327,36 @@ mod tests {
             deadline,
             ..ActivatedJob::default()
         };
-        streams.with(&registration(), |clients| clients.push(job, 1, true))
+        let pool = Budget::default().client_pool();
+        streams.with(&registration(), |clients| clients.push(job, 1, true, &pool))
+    }
+
+    #[test]
+    fn stalled_client_is_limited_by_the_budget_and_starves_no_other() {
+        let (streams, pool) = (JobStreams::default(), Budget(256 << 20).client_pool());
+        let mut keys = 0..;
+        let mut push = || {
+            let job = ActivatedJob {
+                key: keys.next().unwrap(),
+                variables: "x".repeat(500_000),
+                ..ActivatedJob::default()
+            };
+            streams.with(&registration(), |clients| clients.push(job, 1, true, &pool))
+        };
+        let stalled = streams.join(&registration(), 100);
+        while push() == Pushed::Sent {}
+        assert_eq!(stalled.jobs.len(), 11);
+        assert_eq!(streams.room(&registration(), false), Some(0));
+        pool.reservation(false).grow(1 << 20).unwrap();
+
+        let mut reading = streams.join(&registration(), 100);
+        for _ in 0..3 {
+            assert_eq!([push(), push()], [Pushed::Sent, Pushed::NoRoom]);
+            reading.jobs.try_recv().unwrap().0.unwrap();
+            assert_eq!(streams.room(&registration(), false), Some(1));
+        }
+        drop(stalled);
+        assert_eq!([push(), push()], [Pushed::Sent, Pushed::Sent]);
     }
 
     #[test]

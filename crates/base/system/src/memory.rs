@@ -149,6 +149,17 @@ impl Pool {
         reservation.grow(bytes).map(|()| Some(reservation))
     }
 
+    /// Room for what waits for a client. That gets half of the pool at most, so that clients which
+    /// do not read cannot keep others' requests out.
+    pub fn for_buffer(self: &Arc<Pool>, bytes: usize) -> Result<Reservation, Exhausted> {
+        if self.used() + bytes * COPIES > self.limit / 2 {
+            self.refusals.fetch_add(1, Ordering::Relaxed);
+            return Err(Exhausted);
+        }
+        let mut reservation = self.reservation(false);
+        reservation.grow(bytes).map(|()| reservation)
+    }
+
     /// Reserved bytes.
     pub fn used(&self) -> usize {
         self.used.load(Ordering::Relaxed)

@@ -24,6 +24,7 @@ use skep_protocol::access::JobScope;
 use skep_protocol::node_message::JobWait;
 use skep_protocol::values::{HeldJob, JobBatch};
 use skep_protocol::{Feature, PartitionId};
+use skep_system::memory::Reservation;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{Notify, broadcast, mpsc};
 use tokio::time::{Instant, sleep_until};
@@ -38,7 +39,7 @@ use crate::commands::waits::Waits;
 use crate::commands::{Activated, Gateway, NotActivated, activate_on, check_name};
 use crate::failure::Failure;
 use crate::job_scopes::{TenantFilter, Worker};
-use crate::job_streams::{Clients, Item, Pushed, Registration};
+use crate::job_streams::{Buffered, Clients, Item, Pushed, Registration};
 use crate::limits::{
     DUPLICATE_RETURN_TIMEOUT_MS, OVERSIZE_JOB_PAUSE, STREAM_BATCH_JOBS_MAX, STREAM_RETRY_PAUSE,
     STREAM_WAITS_PER_BROKER,
@@ -106,6 +107,7 @@ fn join(
         _request: gateway.config.calls.pollers.open(id, &worker.scope),
         gateway: Arc::clone(&gateway),
         jobs: joined.jobs,
+        sending: None,
         room: joined.room,
         successor: Some(Box::pin(async move {
             let worker = gateway.scopes.changed(worker, &filter).await?;
@@ -143,7 +145,9 @@ fn registration(request: StreamActivatedJobsRequest) -> Result<Registration, Fai
 /// The jobs for one client. Dropping it returns the jobs that the transport did not take.
 pub struct PushedJobs {
     gateway: Arc<Gateway>,
-    jobs: mpsc::Receiver<Item>,
+    jobs: mpsc::Receiver<Buffered>,
+    /// The memory of the last job, until the connection has room for another.
+    sending: Option<Reservation>,
     room: Arc<Notify>,
     /// Replaces this when the caller's scope changes; `None` after the caller was refused.
     successor: Option<BoxFuture<'static, Result<PushedJobs, Failure>>>,
@@ -166,11 +170,13 @@ impl Stream for PushedJobs {
                 None => return Poll::Ready(None),
             }
         }
-        let next = self.jobs.poll_recv(cx);
-        if next.is_ready() {
-            self.room.notify_one();
-        }
-        next
+        self.sending = None;
+        let next = std::task::ready!(self.jobs.poll_recv(cx));
+        self.room.notify_one();
+        Poll::Ready(next.map(|(item, memory)| {
+            self.sending = memory;
+            item
+        }))
     }
 }
 
@@ -178,7 +184,7 @@ impl Drop for PushedJobs {
     fn drop(&mut self) {
         self.jobs.close();
         let mut undelivered = Vec::new();
-        while let Ok(item) = self.jobs.try_recv() {
+        while let Ok((item, _)) = self.jobs.try_recv() {
             undelivered.extend(item.ok().map(|job| job.key));
         }
         self.room.notify_one();
@@ -477,7 +483,10 @@ impl Pusher {
     fn deliver(&self, batch: JobBatch) {
         let bytes_max = self.gateway.config.max_message_size;
         let (mut unwanted, mut oversize) = (Vec::new(), Vec::new());
-        let timeout = self.registration.timeout;
+        let (timeout, pool) = (
+            self.registration.timeout,
+            &self.gateway.config.capacity.memory,
+        );
         // Brokers of earlier releases cannot report when a job has finished.
         let is_tracked = self
             .gateway
@@ -491,7 +500,7 @@ impl Pusher {
                 oversize.push(job.undelivered());
                 continue;
             }
-            match self.clients(|all| all.push(job, timeout, is_tracked)) {
+            match self.clients(|all| all.push(job, timeout, is_tracked, pool)) {
                 Pushed::Sent => {}
                 Pushed::Duplicate if timeout <= DUPLICATE_RETURN_TIMEOUT_MS => {}
                 Pushed::Duplicate | Pushed::NoRoom => unwanted.push(key),
