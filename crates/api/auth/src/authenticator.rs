@@ -239,6 +239,14 @@ impl Authenticator {
         }
     }
 
+    /// The scopes that the cluster's own client asks the identity provider for.
+    pub fn scopes(&self) -> Vec<&str> {
+        match &self.kind {
+            Kind::Oidc(_, Some(flow)) => flow.scope().split_whitespace().collect(),
+            _ => Vec::new(),
+        }
+    }
+
     /// How people sign in with a browser; `None` if they cannot.
     pub fn sign_in_way(&self) -> Option<SignInWay> {
         match &self.kind {

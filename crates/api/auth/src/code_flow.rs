@@ -113,6 +113,10 @@ pub(crate) struct CodeFlow {
 }
 
 impl CodeFlow {
+    pub fn scope(&self) -> &str {
+        &self.client.options.scope
+    }
+
     pub fn new(options: ClientOptions, issuer: &str) -> CodeFlow {
         CodeFlow {
             client: Client::new(options, issuer),

@@ -35,6 +35,9 @@ pub struct TraceContext {
     /// The `tracestate`; mostly empty.
     #[prost(string, tag = "5")]
     pub state: String,
+    /// Whether the sender says that the trace id is random, which samplers downstream rely on.
+    #[prost(bool, tag = "6")]
+    pub is_random: bool,
 }
 
 impl TraceContext {
@@ -49,11 +52,13 @@ impl TraceContext {
             0xff => false,
             _ => rest.first().is_none_or(|&next| next == b'-'),
         };
+        let flags = hexadecimal(&known[53..])?;
         let context = TraceContext {
             trace_high: hexadecimal(&known[3..19])?,
             trace_low: hexadecimal(&known[19..35])?,
             span_id: hexadecimal(&known[36..52])?,
-            is_sampled: hexadecimal(&known[53..])? & 1 == 1,
+            is_sampled: flags & 1 != 0,
+            is_random: flags & 2 != 0,
             state: kept_state(tracestate).to_owned(),
         };
         let has_ids = context.trace_id() != 0 && context.span_id != 0;
@@ -67,7 +72,8 @@ impl TraceContext {
 
     /// The value of the header.
     pub fn traceparent(&self) -> String {
-        let (trace, span, flags) = (self.trace_id(), self.span_id, u8::from(self.is_sampled));
+        let (trace, span) = (self.trace_id(), self.span_id);
+        let flags = u8::from(self.is_random) << 1 | u8::from(self.is_sampled);
         format!("00-{trace:032x}-{span:016x}-{flags:02x}")
     }
 }
@@ -153,6 +159,14 @@ mod tests {
         assert_eq!(context.state, "a=1,b=2");
         let later = format!("01{}-more", &VALID[2..]);
         assert_eq!(TraceContext::parse(&later, "a=1,b=2"), Some(context));
+    }
+
+    #[test]
+    fn random_flag_is_passed_on_and_unknown_ones_are_not() {
+        for (given, expected) in [("03", "03"), ("02", "02"), ("ff", "03"), ("fc", "00")] {
+            let context = TraceContext::parse(&format!("{}{given}", &VALID[..53]), "").unwrap();
+            assert_eq!(&context.traceparent()[53..], expected);
+        }
     }
 
     #[test]

@@ -63,27 +63,32 @@ pub fn container_bytes() -> Option<u64> {
 
 /// The lowest limit of a process's control groups and their ancestors, in version 1 or 2.
 fn cgroup_limit(root: &Path, groups: &str) -> Option<u64> {
-    let mut files = Vec::new();
+    let mut limits = Vec::new();
     for (controllers, group) in groups
         .lines()
         .filter_map(|it| it.split_once(':')?.1.split_once(':'))
     {
         for group in Path::new(group.trim_start_matches('/')).ancestors() {
+            let read = |folder: &str, file: &str| {
+                fs::read_to_string(root.join(folder).join(group).join(file)).unwrap_or_default()
+            };
             match controllers {
-                "" => files.push(root.join(group).join("memory.max")),
-                "memory" => files.push(
-                    root.join("memory")
-                        .join(group)
-                        .join("memory.limit_in_bytes"),
-                ),
+                // Above memory.high, the kernel throttles the process until it all but stands still.
+                "" => limits.extend(["memory.max", "memory.high"].map(|file| read("", file))),
+                "memory" => {
+                    limits.push(read("memory", "memory.limit_in_bytes"));
+                    // This covers ancestors that a container cannot see, as in AWS Fargate.
+                    let statistics = read("memory", "memory.stat");
+                    let mut lines = statistics.lines();
+                    let inherited =
+                        lines.find_map(|it| it.strip_prefix("hierarchical_memory_limit "));
+                    limits.extend(inherited.map(str::to_owned));
+                }
                 _ => {}
             }
         }
     }
-    files
-        .iter()
-        .filter_map(|file| fs::read_to_string(file).ok()?.trim().parse().ok())
-        .min()
+    limits.iter().filter_map(|it| it.trim().parse().ok()).min()
 }
 
 #[cfg(test)]
@@ -100,6 +105,11 @@ mod tests {
         assert_eq!(cgroup_limit(root, "0::/pod/broker\n"), None);
         fs::write(root.join("pod/memory.max"), "2048\n")?;
         assert_eq!(cgroup_limit(root, "0::/pod/broker\n"), Some(2048));
+        fs::write(root.join("pod/broker/memory.high"), "1024\n")?;
+        assert_eq!(cgroup_limit(root, "0::/pod/broker\n"), Some(1024));
+        let statistics = "cache 1\nhierarchical_memory_limit 768\nrss 2\n";
+        fs::write(root.join("memory/memory.stat"), statistics)?;
+        assert_eq!(cgroup_limit(root, "4:memory:/ecs/1\n"), Some(768));
         // In version 1, a container sees its own group as the root.
         fs::write(root.join("memory/memory.limit_in_bytes"), "512\n")?;
         assert_eq!(

@@ -167,6 +167,10 @@ async fn client_without_a_token_learns_the_issuer() {
     let options = OidcOptions {
         issuer: provider.issuer.clone(),
         audience: "zeebe-api".to_owned(),
+        client: Some(skep_auth::ClientOptions {
+            scope: "openid app/.default".to_owned(),
+            ..Default::default()
+        }),
         ..OidcOptions::default()
     };
     let rest = start_with(GatewayConfig {
@@ -187,6 +191,10 @@ async fn client_without_a_token_learns_the_issuer() {
             let document = rest.call_with(headers, "GET", &address, "").await.body;
             assert_eq!(document["resource"], format!("{base}{path}"));
             assert_eq!(document["authorization_servers"], json!([provider.issuer]));
+            assert_eq!(
+                document["scopes_supported"],
+                json!(["openid", "app/.default"])
+            );
         }
     }
     let quoted = "x-forwarded-host: a\", b=\"c";

@@ -48,18 +48,24 @@ pub fn metadata_routes(config: &GatewayConfig) -> Router<Served> {
     let Some((mcp, issuer)) = oidc(config) else {
         return router;
     };
+    let scopes = config.authenticator.iter().flat_map(|it| it.scopes());
+    let scopes = Vec::from_iter(scopes.map(str::to_owned));
     for path in Server::ALL.map(Server::path).into_iter().chain([""]) {
-        let issuer = issuer.to_owned();
+        let (issuer, scopes) = (issuer.to_owned(), scopes.clone());
         let handler = move |headers: HeaderMap| async move {
             let Some(base) = base_url(mcp, &headers) else {
                 let detail = "Expected a host name or address in Host and X-Forwarded-Host";
                 return Problem::of_http(StatusCode::BAD_REQUEST, detail).into_response();
             };
-            let document = json!({
+            let mut document = json!({
                 "resource": format!("{base}{path}"),
                 "authorization_servers": [issuer],
                 "bearer_methods_supported": ["header"],
             });
+            // Without them a client requests no scope, which Entra ID refuses.
+            if !scopes.is_empty() {
+                document["scopes_supported"] = json!(scopes);
+            }
             let headers = [
                 (header::CONTENT_TYPE, "application/json"),
                 // It depends on headers that the client chooses.
