@@ -4,9 +4,12 @@
 //! - A stored timer before `unread` waits here, or is among those to check.
 //! - The timers of a root process instance, and of all that it has called, keep their order.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use skep_engine::due_timers::{self, DueTimer};
+use skep_engine::limits::DUE_COMMANDS_MAX;
+use skep_protocol::Command;
 use skep_state::{Read, StateError};
 
 use crate::limits::{DUE_TIMER_READS_MAX, DUE_TIMERS_MAX, TURNS_AFTER};
@@ -15,6 +18,9 @@ use crate::turns::{Lane, Turns};
 #[derive(Debug)]
 pub(crate) struct DueTimers {
     waiting: Turns<DueTimer>,
+    /// The commands of the first of them. One whose timer is cancelled meanwhile is rejected, as in
+    /// Zeebe; the other timers leave no record then.
+    commands: BTreeMap<DueTimer, Command>,
     /// Where reading goes on. This also skips the tombstones of all earlier timers.
     unread: DueTimer,
     /// Timers before that which were written or taken since the last look, and may be stored.
@@ -31,6 +37,7 @@ impl Default for DueTimers {
     fn default() -> DueTimers {
         DueTimers {
             waiting: Turns::default(),
+            commands: BTreeMap::new(),
             unread: DueTimer::FIRST,
             to_check: Vec::new(),
             time: i64::MIN,
@@ -97,6 +104,11 @@ impl DueTimers {
         if self.waiting.contains(timer) {
             return Ok(0);
         }
+        if self.commands.len() < DUE_COMMANDS_MAX
+            && let Some(command) = due_timers::trigger(state, timer)?
+        {
+            self.commands.insert(timer, command);
+        }
         let root = due_timers::root_of(state, timer)?;
         self.waiting
             .push(Lane::of(&root.tenant, root.definition.0), timer);
@@ -113,6 +125,18 @@ impl DueTimers {
         self.to_check.push(timer);
         self.taken = Some(lane);
         Some(timer)
+    }
+
+    /// The command of a timer that was taken, unless it was cancelled before that was read.
+    pub fn command(
+        &mut self,
+        state: &dyn Read,
+        timer: DueTimer,
+    ) -> Result<Option<Command>, StateError> {
+        match self.commands.remove(&timer) {
+            Some(command) => Ok(Some(command)),
+            None => due_timers::trigger(state, timer),
+        }
     }
 
     /// Accounts for an evaluation, if it was that of the timer taken last.

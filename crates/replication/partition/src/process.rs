@@ -4,7 +4,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use skep_engine::due_timers::{self, DueTimer};
+use skep_engine::due_timers::DueTimer;
 use skep_engine::tables::clock::{self, Setting};
 use skep_engine::tables::{checkpoint, due_time};
 use skep_engine::{Context, Engine, Failed, Failure, Input, Outcome, Subject};
@@ -381,7 +381,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             match self.own_work.next() {
                 Some(Own::Due(command)) => return Ok(Some(Input::Internal(command))),
                 Some(Own::Timer(timer)) => {
-                    if let Some(command) = due_timers::trigger(&self.overlay, timer)? {
+                    if let Some(command) = self.own_work.timers.command(&self.overlay, timer)? {
                         return Ok(Some(Input::Internal(command)));
                     }
                     // It was cancelled while it waited, which counts as an evaluation without effect.
