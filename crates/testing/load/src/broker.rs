@@ -47,6 +47,7 @@ struct Node {
     data: PathBuf,
     gateway: u16,
     management: u16,
+    internal: u16,
 }
 
 /// Running brokers; they are killed when this is dropped.
@@ -131,6 +132,11 @@ impl Place {
     /// The address of one of the gateways.
     pub fn gateway_of(&self, broker: usize) -> String {
         format!("http://127.0.0.1:{}", self.nodes[broker].gateway)
+    }
+
+    /// The ports at which the brokers reach each other.
+    pub fn internal_ports(&self) -> impl Iterator<Item = u16> {
+        self.nodes.iter().map(|node| node.internal)
     }
 
     /// Size of the data directories in bytes.
@@ -388,6 +394,7 @@ impl Node {
             data,
             gateway,
             management,
+            internal: internal[number],
         })
     }
 

@@ -18,6 +18,7 @@ mod chart;
 mod clients;
 mod content;
 mod copies;
+mod cost;
 mod directory;
 mod exporters;
 mod failover;
@@ -26,6 +27,7 @@ mod fill;
 mod history;
 mod journal;
 mod large;
+mod links;
 mod order;
 mod overload;
 mod pinned;
@@ -69,6 +71,7 @@ Examples:
   skep-load throughput                         instances per second, latencies, memory, log bytes
   skep-load throughput --api rest              the same over HTTP/1.1 and JSON
   skep-load throughput --against FILE          the same for two programs, in alternating runs
+  skep-load cost --brokers 3 --against FILE    packets, bytes and CPU time of realistic instances
   skep-load overload --pinned --partitions 1   goodput at up to five times the capacity
   skep-load soak --rate 2000                   whether memory, disk use and latency level off
   skep-load backup --gigabytes 1               backup and restore of 1 GB of state under load
@@ -96,7 +99,10 @@ enum Command {
     /// Throughput, latency and memory at given rates and at saturation, with CPU time, thread
     /// switches, syncs, commits and log bytes per instance: median and range of several runs.
     Throughput(ThroughputArguments),
-    /// The same figures and disk use for each interval of a long run, with continuous backup and a
+    /// The cost of instances with ten tasks and distinct variables, with the continuous backup: CPU
+    /// time, wake-ups, traffic between brokers, log and archive. It needs `ss`.
+    Cost(cost::Arguments),
+    /// The figures of `throughput` and disk use for each interval of a long run, with continuous backup and a
     /// retention of minutes.
     Soak(SoakArguments),
     /// Completions and the latency of accepted requests at up to five times the capacity.
@@ -481,6 +487,7 @@ impl Command {
             | Command::Failover(FailoverArguments { broker, .. })
             | Command::Standby(StandbyArguments { broker, .. })
             | Command::Exporters(ExportersArguments { broker, .. })
+            | Command::Cost(cost::Arguments { broker, .. })
             | Command::History(history::Arguments { broker, .. })
             | Command::Waiting(waiting::Arguments { broker, .. })
             | Command::Waits(waits::Arguments { broker, .. })
@@ -520,6 +527,7 @@ fn run(command: Command) -> Result<String, Failure> {
     runtime.block_on(async {
         match command {
             Command::Throughput(arguments) => throughput::measure(&arguments).await.map(table),
+            Command::Cost(arguments) => cost::measure(&arguments).await.map(table),
             Command::Exporters(arguments) => exporters::measure(&arguments).await.map(table),
             Command::Soak(arguments) => soak::measure(&arguments).await.map(table),
             Command::Overload(arguments) => overload::measure(&arguments).await.map(table),

@@ -1,4 +1,5 @@
-//! The "order" workload: ten tasks, a message, two timers, and 10 kB of distinct variables.
+//! The "order" workload: ten tasks, a message, two timers, and 10 kB of distinct variables. The
+//! "typical" one has no message, shorter timers, and 0.5 kB.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::sync::{Arc, LazyLock};
@@ -13,8 +14,10 @@ use crate::clients::{Clients, Gateway};
 use crate::failure::Failure;
 use crate::fill::{AT_ONCE, joined};
 
-const PROCESS: &str = "order";
-const TASKS: u64 = 10;
+/// The id of the process.
+pub const PROCESS: &str = "order";
+/// Its tasks, each with a job type of its own.
+pub const TASKS: u64 = 10;
 /// The size of an order's variables.
 pub const BYTES: usize = 10_000;
 /// Orders that run at once, apart from those that wait for their timer.
@@ -27,7 +30,17 @@ const PATIENCE: Duration = Duration::from_mins(10);
 /// How long an order waits after its sixth task, as the workload is defined.
 pub const TIMER_SECONDS: u32 = 16;
 
-fn random(seed: impl Hash) -> u64 {
+/// What an instance waits for after its third task and after its sixth.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Waits {
+    /// A timer of so many seconds, or else a message.
+    pub first: Option<u32>,
+    /// A timer of so many seconds.
+    pub second: u32,
+}
+
+/// A number that depends only on the seed.
+pub fn random(seed: impl Hash) -> u64 {
     BuildHasherDefault::<DefaultHasher>::default().hash_one(seed)
 }
 
@@ -52,7 +65,7 @@ pub fn result(seed: i64) -> String {
     format!(r#""{:08x}""#, random(seed) as u32)
 }
 
-/// The variables of an order, of about so many bytes.
+/// The variables of an order, of about so many bytes; for 0, without order lines.
 pub fn variables(order: u64, bytes: usize) -> String {
     let mut text = format!(r#"{{"orderId":"order-{order}","#);
     for index in 0..8 {
@@ -65,6 +78,10 @@ pub fn variables(order: u64, bytes: usize) -> String {
             drawn % 1_000_000,
             drawn >> 63 == 1
         );
+    }
+    if bytes == 0 {
+        text.pop();
+        return text + "}";
     }
     text += r#""lines":["#;
     loop {
@@ -87,9 +104,15 @@ pub fn variables(order: u64, bytes: usize) -> String {
     }
 }
 
-fn model(timer_seconds: u32) -> String {
+fn model(waits: Waits) -> String {
     let timer = |time: &str| {
         format!("<timerEventDefinition><timeDuration>{time}</timeDuration></timerEventDefinition>")
+    };
+    let pause = |id: &str, seconds: u32| {
+        let timer = timer(&format!("PT{seconds}S"));
+        let event =
+            format!(r#"<intermediateCatchEvent id="{id}">{timer}</intermediateCatchEvent>"#);
+        (id.to_owned(), event)
     };
     let task = |number| {
         let definition = format!(
@@ -101,17 +124,13 @@ fn model(timer_seconds: u32) -> String {
         )
     };
     let mut steps = Vec::from_iter((0..TASKS).map(task));
-    steps.insert(
-        6,
-        (
-            "wait".into(),
-            format!(
-                r#"<intermediateCatchEvent id="wait">{}</intermediateCatchEvent>"#,
-                timer(&format!("PT{timer_seconds}S"))
-            ),
-        ),
+    steps.insert(6, pause("wait", waits.second));
+    let receive = format!(
+        r#"<receiveTask id="receive" messageRef="paid"/><boundaryEvent id="late" attachedToRef="receive">{}</boundaryEvent>"#,
+        timer("P1D")
     );
-    steps.insert(3, ("receive".into(), format!(r#"<receiveTask id="receive" messageRef="paid"/><boundaryEvent id="late" attachedToRef="receive">{}</boundaryEvent>"#, timer("P1D"))));
+    let first = waits.first.map(|seconds| pause("pause", seconds));
+    steps.insert(3, first.unwrap_or(("receive".into(), receive)));
     steps.push(("end".into(), r#"<endEvent id="end"/>"#.into()));
     let (mut elements, mut previous) = (String::new(), "start".to_owned());
     for (id, element) in steps {
@@ -127,8 +146,19 @@ fn model(timer_seconds: u32) -> String {
     )
 }
 
+/// Deploys the process.
+pub async fn deploy(clients: &Clients, waits: Waits, partitions: u32) -> Result<(), Failure> {
+    let resource = proto::Resource {
+        name: "order.bpmn".to_owned(),
+        content: model(waits).into_bytes(),
+    };
+    clients
+        .deploy_all(PROCESS, vec![resource], partitions)
+        .await
+}
+
 /// Repeats a call while the broker is overloaded.
-async fn insist<T, F: Future<Output = Result<T, Status>>>(
+pub async fn insist<T, F: Future<Output = Result<T, Status>>>(
     call: impl Fn() -> F,
 ) -> Result<T, Status> {
     loop {
@@ -149,20 +179,18 @@ pub async fn run(
     timer_seconds: u32,
 ) -> Result<(), Failure> {
     let running_max = BUSY_MAX + RATE_MAX * timer_seconds;
-    let resource = proto::Resource {
-        name: "order.bpmn".to_owned(),
-        content: model(timer_seconds).into_bytes(),
+    let waits = Waits {
+        first: None,
+        second: timer_seconds,
     };
-    gateways[0]
-        .deploy_all(PROCESS, vec![resource], partitions)
-        .await?;
+    deploy(&gateways[0], waits, partitions).await?;
     let (places, mut workers) = (
         Arc::new(Semaphore::new(running_max as usize)),
         JoinSet::new(),
     );
     let at = |turn: u64| gateways[turn as usize % gateways.len()].clone();
     for task in 0..TASKS {
-        workers.spawn(work(at(task), task, Arc::clone(&places)));
+        workers.spawn(work(at(task), task, waits, Arc::clone(&places)));
     }
     let take = async |count| match tokio::time::timeout(PATIENCE, places.acquire_many(count)).await
     {
@@ -193,25 +221,29 @@ pub async fn run(
     take(running_max).await
 }
 
-/// The worker of one task. It adds a short variable.
-async fn work(clients: Clients, task: u64, places: Arc<Semaphore>) {
-    let request = proto::ActivateJobsRequest {
+/// A long poll for the jobs of a task, with all variables.
+pub fn poll(task: u64) -> proto::ActivateJobsRequest {
+    proto::ActivateJobsRequest {
         r#type: format!("task{task}"),
         worker: "load".to_owned(),
         timeout: 120_000,
         max_jobs_to_activate: 64,
         request_timeout: 10_000,
         ..Default::default()
-    };
+    }
+}
+
+/// The worker of one task.
+async fn work(clients: Clients, task: u64, waits: Waits, places: Arc<Semaphore>) {
     loop {
-        let Ok(answer) = clients.gateway(task).activate_jobs(request.clone()).await else {
+        let Ok(answer) = clients.gateway(task).activate_jobs(poll(task)).await else {
             tokio::time::sleep(Duration::from_millis(50)).await;
             continue;
         };
         let (mut batches, mut calls) = (answer.into_inner(), JoinSet::new());
         while let Ok(Some(batch)) = batches.message().await {
             for job in batch.jobs {
-                calls.spawn(complete(clients.clone(), task, job));
+                calls.spawn(complete(clients.clone(), task, waits, job));
             }
         }
         // A job whose call has failed comes again.
@@ -222,16 +254,23 @@ async fn work(clients: Clients, task: u64, places: Arc<Semaphore>) {
     }
 }
 
-async fn complete(clients: Clients, task: u64, job: proto::ActivatedJob) -> Result<(), Status> {
-    #[derive(serde::Deserialize)]
-    #[serde(rename_all = "camelCase")]
-    struct Order {
-        order_id: String,
-    }
-    if task == 2 {
-        let order: Order = serde_json::from_str(&job.variables)
-            .map_err(|error| Status::internal(error.to_string()))?;
-        insist(|| clients.publish(task, "paid", &order.order_id)).await?;
+/// The number of the order to which a job belongs.
+pub fn number_of(job: &proto::ActivatedJob) -> Result<u64, Status> {
+    let rest = job.variables.split_once(r#""orderId":"order-"#);
+    let number = rest.and_then(|(_, rest)| rest.split_once('"')?.0.parse().ok());
+    number.ok_or_else(|| Status::internal("a job lacks its orderId"))
+}
+
+/// Completes a job with a short variable, after it has sent the message if that is awaited next.
+pub async fn complete(
+    clients: Clients,
+    task: u64,
+    waits: Waits,
+    job: proto::ActivatedJob,
+) -> Result<(), Status> {
+    if task == 2 && waits.first.is_none() {
+        let id = format!("order-{}", number_of(&job)?);
+        insist(|| clients.publish(task, "paid", &id)).await?;
     }
     let request = proto::CompleteJobRequest {
         job_key: job.key,
