@@ -587,6 +587,11 @@ impl Handler for NodeHandler {
         }
     }
 
+    /// Commands and jobs carry variables. Log entries and snapshots are compressed already.
+    fn compresses(&self, channel: Channel) -> bool {
+        channel == REQUESTS || channel == ENVELOPES
+    }
+
     fn message(&self, from: NodeId, _channel: Channel, payload: Bytes) {
         match NodeMessage::decode(&payload) {
             Ok(message) => self.take(from, message),

@@ -22,6 +22,7 @@ use tokio::task::coop::unconstrained;
 use tokio::time::timeout;
 use tracing::debug;
 
+use crate::compression::READS_COMPRESSED;
 use crate::frame::{self, Channel, Frame, FrameError, Kind, LENGTH};
 use crate::hello::Identity;
 use crate::limits::{
@@ -31,7 +32,7 @@ use crate::limits::{
 use crate::node::Handler;
 use crate::outbox::{Outbox, Refused};
 use crate::pending::Pending;
-use crate::writer::Writer;
+use crate::writer::{Compressed, Writer};
 use crate::{RequestError, SendError};
 
 /// The shared part of a connection, used for sending.
@@ -40,6 +41,7 @@ pub(crate) struct Connection {
     /// The node that opened the connection.
     pub dialled_by: NodeId,
     outbox: Outbox,
+    compressed: Compressed,
     pending: Pending,
     /// Requests being served, by channel, so that slow requests on one channel do not block the
     /// others.
@@ -72,6 +74,7 @@ impl Connection {
             peer,
             dialled_by,
             outbox: Outbox::default(),
+            compressed: Compressed::default(),
             pending: Pending::default(),
             served: Default::default(),
         }
@@ -157,7 +160,9 @@ impl Connection {
         writer: impl AsyncWrite + Send + 'static,
         handler: &Arc<dyn Handler>,
     ) -> Ended {
-        self.outbox.set_writer(Writer::new(writer));
+        self.outbox
+            .set_writer(Writer::new(writer, Arc::clone(&self.compressed)));
+        self.ping();
         let both = async {
             tokio::select! {
                 ended = self.write() => ended,
@@ -176,10 +181,14 @@ impl Connection {
                 return Ok(ended?);
             }
             if self.outbox.was_silent() {
-                // If the outbox is closed, the next round ends.
-                let _ = self.send(Kind::Ping, Channel::new(0), 0, Bytes::new());
+                self.ping();
             }
         }
+    }
+
+    fn ping(&self) {
+        // If the outbox is closed, the connection ends anyway.
+        let _ = self.send(Kind::Ping, Channel::new(0), READS_COMPRESSED, Bytes::new());
     }
 
     async fn read(
@@ -210,6 +219,11 @@ impl Connection {
     fn take(self: &Arc<Self>, frame: Frame, handler: &Arc<dyn Handler>, serving: &mut Serving) {
         let node = self.peer.node;
         match frame.kind {
+            Kind::Ping if frame.id & READS_COMPRESSED != 0 => {
+                for (number, channel) in (0..).zip(self.compressed.iter()) {
+                    channel.store(handler.compresses(Channel::new(number)), Ordering::Relaxed);
+                }
+            }
             Kind::Ping => {}
             Kind::Message => handler.message(node, frame.channel, frame.payload),
             Kind::Answer => self.pending.answer(frame.id, Ok(frame.payload)),
@@ -353,8 +367,8 @@ async fn read_frame(reader: &mut BufReader<impl AsyncRead + Unpin>) -> Result<Fr
     if let Some((length, rest)) = reader.buffer().split_first_chunk()
         && let Some(rest) = rest.get(..frame::checked_length(*length)?)
     {
-        let frame = frame::decode(*length, rest)?;
-        reader.consume(frame.size());
+        let (frame, bytes) = (frame::decode(*length, rest)?, LENGTH + rest.len());
+        reader.consume(bytes);
         return Ok(frame);
     }
     let mut length = [0; LENGTH];
@@ -415,6 +429,59 @@ mod tests {
     use tokio::io::AsyncWriteExt;
 
     use super::*;
+    use crate::hello::Shape;
+    use crate::testkit::Nothing;
+
+    /// The size of the answer to a large request of a peer whose keep-alive has this id.
+    async fn answer_bytes(keep_alive: u64) -> usize {
+        let peer = Identity {
+            node: NodeId(1),
+            life: 1,
+            cluster: String::new(),
+            incarnation: [0; 16],
+            shape: Shape::default(),
+            address: String::new(),
+        };
+        let (near, mut far) = tokio::io::duplex(1 << 20);
+        tokio::spawn(async move {
+            let (reader, writer) = tokio::io::split(near);
+            let handler: Arc<dyn Handler> = Arc::new(Nothing);
+            let connection = Arc::new(Connection::new(peer, NodeId(1)));
+            connection.run(reader, writer, &handler).await
+        });
+        let payload = Bytes::from(vec![7; 10_000]);
+        let ping = (Kind::Ping, keep_alive, Bytes::new());
+        let request = |id| (Kind::Request, id, payload.clone());
+        for (kind, id, payload) in [ping, request(1), request(2)] {
+            let channel = Channel::new(1);
+            let frame = Frame {
+                kind,
+                channel,
+                id,
+                payload,
+            };
+            let (head, checksum) = frame.head(false);
+            far.write_all(&[&head[..], &frame.payload, &checksum].concat())
+                .await
+                .unwrap();
+        }
+        let mut far = BufReader::with_capacity(READ_STEP, far.take(u64::MAX));
+        let mut frames = Vec::new();
+        for _ in 0..3 {
+            let frame = read_frame(&mut far).await.unwrap();
+            frames.push((frame.kind, frame.id, frame.payload));
+        }
+        let answer = |id| (Kind::Answer, id, payload.clone());
+        let ping = (Kind::Ping, READS_COMPRESSED, Bytes::new());
+        assert_eq!(frames, [ping, answer(1), answer(2)]);
+        (u64::MAX - far.get_ref().limit()) as usize / 2
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_peer_that_says_so_gets_compressed_frames() {
+        assert!(answer_bytes(0).await > 10_000);
+        assert!(answer_bytes(READS_COMPRESSED).await < 100);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn a_frame_may_take_long_as_long_as_some_of_it_comes() {
@@ -425,7 +492,7 @@ mod tests {
             id: 0,
             payload: payload.clone(),
         };
-        let (head, checksum) = sent.head();
+        let (head, checksum) = sent.head(false);
         let bytes = [&head[..], &payload[..], &checksum[..]].concat();
         let (near, mut far) = tokio::io::duplex(1 << 20);
         let mut near = BufReader::new(near);

@@ -2,6 +2,7 @@
 
 use bytes::{Buf, BufMut, Bytes};
 
+use crate::compression::decompress;
 use crate::limits::PAYLOAD_BYTES_MAX;
 
 /// A queue for messages: messages of one channel keep their order, different channels take turns.
@@ -32,6 +33,8 @@ pub(crate) const LENGTH: usize = 4;
 /// Bytes between length and payload: kind, channel, id.
 const HEAD: usize = 10;
 const CHECKSUM: usize = 4;
+/// The bit of the kind that marks a compressed payload.
+const COMPRESSED: u8 = 0x80;
 /// Bytes of a frame without its payload.
 pub(crate) const OVERHEAD: usize = LENGTH + HEAD + CHECKSUM;
 
@@ -46,7 +49,7 @@ pub(crate) enum Kind {
     Answer,
     /// The request with this id is refused; the payload is the reason.
     Refusal,
-    /// A keep-alive.
+    /// A keep-alive. Its id says what the sender can read.
     Ping,
     /// The sender no longer waits for the answer to the request with this id.
     Withdrawal,
@@ -85,18 +88,20 @@ pub(crate) enum FrameError {
     Length(u32),
     #[error("the checksum of a frame does not match its content")]
     Checksum,
+    #[error("the payload of a frame cannot be decompressed")]
+    Compression,
     #[error("a frame has unknown {what} {code}: the peer is of another version")]
     Unknown { what: &'static str, code: u8 },
 }
 
 impl Frame {
     /// The bytes before the payload, and the checksum after it.
-    pub fn head(&self) -> ([u8; LENGTH + HEAD], [u8; CHECKSUM]) {
+    pub fn head(&self, is_compressed: bool) -> ([u8; LENGTH + HEAD], [u8; CHECKSUM]) {
         let length = HEAD + self.payload.len() + CHECKSUM;
         let mut head = [0; LENGTH + HEAD];
         let mut out = &mut head[..];
         out.put_u32_le(u32::try_from(length).expect("a payload has at most 62 MiB"));
-        out.put_u8(self.kind.code());
+        out.put_u8(self.kind.code() | if is_compressed { COMPRESSED } else { 0 });
         out.put_u8(self.channel.0);
         out.put_u64_le(self.id);
         let checksum = crc32c::crc32c_append(crc32c::crc32c(&head), &self.payload);
@@ -134,7 +139,8 @@ pub(crate) fn decode(
         return Err(FrameError::Checksum);
     }
     let (kind, channel, id) = (rest.get_u8(), rest.get_u8(), rest.get_u64_le());
-    let kind = Kind::of(kind).ok_or(FrameError::Unknown {
+    let is_compressed = kind & COMPRESSED != 0;
+    let kind = Kind::of(kind & !COMPRESSED).ok_or(FrameError::Unknown {
         what: "kind",
         code: kind,
     })?;
@@ -144,11 +150,15 @@ pub(crate) fn decode(
             code: channel,
         });
     }
+    let bytes = expected - HEAD - CHECKSUM;
     Ok(Frame {
         kind,
         channel: Channel(channel),
         id,
-        payload: rest.copy_to_bytes(expected - HEAD - CHECKSUM),
+        payload: match is_compressed {
+            true => decompress(&rest.as_ref()[..bytes])?,
+            false => rest.copy_to_bytes(bytes),
+        },
     })
 }
 
@@ -161,7 +171,7 @@ mod tests {
     use super::*;
 
     fn bytes(frame: &Frame) -> ([u8; LENGTH], Vec<u8>) {
-        let (head, checksum) = frame.head();
+        let (head, checksum) = frame.head(false);
         let mut rest = head[LENGTH..].to_vec();
         rest.extend_from_slice(&frame.payload);
         rest.extend_from_slice(&checksum);

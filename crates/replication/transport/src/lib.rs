@@ -20,6 +20,7 @@
 //! configuration.
 
 mod breaks;
+mod compression;
 mod connection;
 mod dial;
 mod error;

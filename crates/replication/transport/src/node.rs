@@ -64,6 +64,11 @@ pub trait Handler: Send + Sync + 'static {
         Ok(())
     }
 
+    /// Whether large payloads on a channel should be compressed, if the peer can read that.
+    fn compresses(&self, _channel: Channel) -> bool {
+        false
+    }
+
     /// A message that needs no answer.
     fn message(&self, from: NodeId, channel: Channel, payload: Bytes);
 

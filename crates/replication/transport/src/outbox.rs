@@ -219,7 +219,7 @@ mod tests {
     }
 
     fn encoded(frame: &Frame) -> Vec<u8> {
-        let (head, checksum) = frame.head();
+        let (head, checksum) = frame.head(false);
         [&head[..], &frame.payload, &checksum].concat()
     }
 
@@ -227,7 +227,7 @@ mod tests {
     fn sender_writes_only_if_no_frame_waits() {
         let (near, mut far) = tokio::io::duplex(1_000);
         let outbox = Outbox::default();
-        outbox.set_writer(Writer::new(near));
+        outbox.set_writer(Writer::new(near, Default::default()));
         outbox.write_or_push(frame(0, 1, 9)).unwrap();
         outbox.push(frame(0, 2, 9)).unwrap();
         outbox.write_or_push(frame(0, 3, 9)).unwrap();
@@ -244,7 +244,7 @@ mod tests {
     async fn task_finishes_partial_writes_of_senders_in_order() {
         let (near, mut far) = tokio::io::duplex(100);
         let outbox = std::sync::Arc::new(Outbox::default());
-        outbox.set_writer(Writer::new(near));
+        outbox.set_writer(Writer::new(near, Default::default()));
         let own = outbox.clone();
         tokio::spawn(std::future::poll_fn(move |context| own.poll_write(context)));
         for sizes in [

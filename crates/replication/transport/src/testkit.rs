@@ -16,6 +16,10 @@ impl Handler for Nothing {
 
     fn disconnected(&self, _peer: NodeId) {}
 
+    fn compresses(&self, _channel: Channel) -> bool {
+        true
+    }
+
     fn message(&self, _from: NodeId, _channel: Channel, _payload: Bytes) {}
 
     fn request(

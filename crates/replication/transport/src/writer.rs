@@ -4,15 +4,22 @@
 
 use std::io;
 use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, Bytes, BytesMut};
 use tokio::io::AsyncWrite;
 
-use crate::frame::Frame;
+use crate::compression::compress;
+use crate::frame::{Channel, Frame};
 use crate::limits::WRITE_STEP;
 
+/// The channels whose frames are compressed.
+pub(crate) type Compressed = Arc<[AtomicBool; Channel::COUNT]>;
+
 pub(crate) struct Writer {
+    compressed: Compressed,
     stream: Pin<Box<dyn AsyncWrite + Send>>,
     buffer: BytesMut,
     /// A payload that is too large to be copied, and its checksum. They follow the buffer.
@@ -21,8 +28,9 @@ pub(crate) struct Writer {
 }
 
 impl Writer {
-    pub fn new(stream: impl AsyncWrite + Send + 'static) -> Writer {
+    pub fn new(stream: impl AsyncWrite + Send + 'static, compressed: Compressed) -> Writer {
         Writer {
+            compressed,
             stream: Box::pin(stream),
             buffer: BytesMut::new(),
             large: None,
@@ -66,8 +74,14 @@ impl Writer {
         Poll::Ready(Ok(()))
     }
 
-    fn put(&mut self, frame: Frame) {
-        let (head, checksum) = frame.head();
+    /// Compresses only here, so that a queued payload keeps its share of the memory budget.
+    fn put(&mut self, mut frame: Frame) {
+        let channel = &self.compressed[usize::from(frame.channel.number())];
+        let smaller = channel
+            .load(Ordering::Relaxed)
+            .then(|| compress(&frame.payload));
+        let is_compressed = smaller.flatten().map(|it| frame.payload = it).is_some();
+        let (head, checksum) = frame.head(is_compressed);
         self.is_flushed = false;
         self.buffer.extend_from_slice(&head);
         if frame.size() > WRITE_STEP {

@@ -88,6 +88,10 @@ impl Handler for Notes {
         }
     }
 
+    fn compresses(&self, _channel: Channel) -> bool {
+        true
+    }
+
     fn message(&self, from: NodeId, channel: Channel, payload: Bytes) {
         assert_eq!(channel, COMMANDS);
         self.note(Seen::Message(from.0, payload));
