@@ -11,6 +11,7 @@ mod erasure;
 pub mod history;
 pub mod metrics;
 mod pressure;
+mod stalls;
 mod syncs;
 
 use std::sync::{Arc, Weak};
@@ -65,6 +66,7 @@ async fn observe(router: &Router, broker: Option<&BrokerParts>) {
     let local = &*router.local;
     let (mut syncs, mut pressure) = (syncs::Syncs::default(), pressure::Pressure::default());
     let (mut cpu, mut admitted) = (cpu::Cpu::new(), 0);
+    let mut stalls = stalls::Stalls::default();
     let (mut findings, mut erasure) =
         (conditions::Findings::default(), erasure::Erasure::default());
     loop {
@@ -108,7 +110,11 @@ async fn observe(router: &Router, broker: Option<&BrokerParts>) {
         router
             .view
             .set_degraded(critical.map(|(node, _)| node).collect());
+        let due = Instant::now() + TICK;
         sleep(TICK).await;
+        router
+            .nodes
+            .set_short_of_cpu(stalls.observe(due, Instant::now()));
     }
 }
 

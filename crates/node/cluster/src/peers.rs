@@ -7,6 +7,7 @@ mod reporter;
 mod status;
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
@@ -70,6 +71,8 @@ pub struct Peers {
     transfers: OnceLock<Arc<Transfers>>,
     /// For sending the log to replicas that catch up.
     turns: Turns,
+    ticks: skep_raft::Ticks,
+    is_short_of_cpu: AtomicBool,
     /// Only set on a broker. It owns this, hence the weak reference.
     pub(crate) membership: OnceLock<Weak<dyn Reporter>>,
     /// Only set on a broker of a primary. It owns this, hence the weak reference.
@@ -92,6 +95,18 @@ impl Peers {
     pub fn join(&self, transport: Transport) {
         if self.transport.set(transport).is_err() {
             unreachable!("a node joins its cluster once");
+        }
+    }
+
+    /// Sets whether this node keeps waiting for a CPU, so that others only seem to be late.
+    pub fn set_short_of_cpu(&self, is_short: bool) {
+        if self.is_short_of_cpu.swap(is_short, Ordering::Relaxed) != is_short {
+            match is_short {
+                true => tracing::info!(
+                    "this node is short of CPU, and waits longer before it changes leaders"
+                ),
+                false => tracing::info!("this node is no longer short of CPU"),
+            }
         }
     }
 

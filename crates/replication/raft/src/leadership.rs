@@ -9,6 +9,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
 use openraft::metrics::{RaftMetrics, RaftServerMetrics};
@@ -18,7 +19,9 @@ use tokio::sync::watch;
 
 use crate::compaction::Kept;
 use crate::handle::RaftHandle;
+use crate::limits::PATIENCE;
 use crate::memberships::{is_only_member, is_only_voter};
+use crate::peers::RaftPeers;
 use crate::startup::ask_for_nobody;
 use crate::state_machine::StateMachine;
 use crate::stats::RaftStats;
@@ -43,6 +46,7 @@ pub(crate) struct Watch {
     server: Watched<RaftServerMetrics<TypeConfig>>,
     all: Watched<RaftMetrics<TypeConfig>>,
     events: Arc<dyn ConsensusEvents>,
+    peers: Arc<dyn RaftPeers>,
     leads: Arc<AtomicBool>,
     stats: Arc<RaftStats>,
     seen: watch::Sender<LeaderSeen>,
@@ -70,6 +74,7 @@ impl Watch {
             server: member.raft.server_metrics(),
             all: member.raft.metrics(),
             events,
+            peers: Arc::clone(&member.peers),
             leads: Arc::clone(&member.leads),
             stats: Arc::clone(&member.stats),
             seen,
@@ -106,8 +111,19 @@ impl Watch {
         }
     }
 
+    /// The part of a quorum's silence that may be this node's own fault.
+    fn patience(&self) -> Duration {
+        let membership = Arc::clone(&self.server.borrow_watched().membership_config);
+        let voters = Vec::from_iter(membership.voter_ids());
+        let excused = voters.iter().filter(|it| self.peers.is_patient_with(**it));
+        match excused.count() >= (voters.len() / 2).max(1) {
+            true => PATIENCE,
+            false => Duration::ZERO,
+        }
+    }
+
     /// How fast a quorum answers.
-    fn answers(&self) -> Answers {
+    fn answers(&self, patience: Duration) -> Answers {
         if self.is_alone {
             return Answers::InTime;
         }
@@ -120,8 +136,9 @@ impl Watch {
         if is_only_voter(now.membership_config.membership(), self.own) {
             return Answers::InTime;
         }
+        let age = now.last_quorum_acked.as_ref().map(|acked| acked.elapsed());
         self.bounds
-            .judge(now.last_quorum_acked.as_ref().map(|acked| acked.elapsed()))
+            .judge(age.map(|age| age.saturating_sub(patience)))
     }
 
     fn tell(&self, before: Option<u64>, now: Option<u64>) {
@@ -142,7 +159,8 @@ impl Watch {
         loop {
             let elected = self.elected();
             self.follow_membership(elected.is_some());
-            let answers = self.answers();
+            step_down.patience = self.patience();
+            let answers = self.answers(step_down.patience);
             let now = elected.filter(|_| answers != Answers::Missing);
             if now != leading {
                 self.tell(leading, now);

@@ -1,4 +1,4 @@
-//! Limits of membership changes.
+//! Limits of membership changes and of elections.
 
 use std::time::Duration;
 
@@ -13,3 +13,7 @@ pub(crate) const LOOK_EVERY: Duration = Duration::from_millis(20);
 /// a moment ago from one that the log has never known. More would not fit into the marks beside the
 /// log, from which a damaged member remembers its promises.
 pub(crate) const MEMBERSHIPS_KEPT_MIN: usize = 2;
+
+/// How much longer a node that is short of CPU waits for its leader, or for its followers. With the
+/// default lease, a former leader still ends within four seconds of an election.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(2);

@@ -16,9 +16,11 @@ use openraft::raft::{
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
 use tokio::time::Instant;
 
+use crate::bulk::{Bulk, Ranking};
 use crate::compaction::Kept;
 use crate::content::Fetched;
-use crate::heartbeats::Heartbeats;
+use crate::heartbeats::{Accepted, Heartbeats};
+use crate::limits::PATIENCE;
 use crate::log_store::LogStore;
 use crate::memberships::is_changed;
 use crate::peers::{PeerError, RaftPeers};
@@ -26,6 +28,7 @@ use crate::piggyback::Piggybacking;
 use crate::pipeline::{Pipeline, answer_of};
 use crate::rpc::{self, Append, Appended, AskVote, Offered, RpcError, Taken, Voted};
 use crate::stats::RaftStats;
+use crate::ticks::Ticks;
 use crate::types::{Snapshot, TypeConfig, Vote, log_id};
 
 /// How long a member that fetches a snapshot may be silent: enough to reconnect, but not for a
@@ -48,6 +51,18 @@ pub(crate) struct Network {
     /// Timeout for the answer to entries, including their sync.
     pub time_limit: Duration,
     pub store: LogStore,
+    pub ticks: Ticks,
+    pub ranking: Arc<Ranking>,
+    pub accepted: Arc<Accepted>,
+}
+
+impl Network {
+    /// Whether an election has to wait, because this member may only have been slow to hear its leader.
+    fn is_patient(&self) -> bool {
+        let leader = self.store.vote().filter(|vote| vote.committed);
+        leader.is_some_and(|vote| self.peers.is_patient_with(vote.leader_id.voted_for))
+            && self.stats.has_heard_within(self.time_limit / 2 + PATIENCE)
+    }
 }
 
 impl RaftNetworkFactory<TypeConfig> for Network {
@@ -107,15 +122,22 @@ impl Peer {
         if entries > 0 {
             stats.sends(target, entries, request.len());
         }
+        let (accepted, vote) = (Arc::clone(&self.network.accepted), append.vote);
         let begun = Instant::now();
         let answer = self.call(request, self.network.time_limit);
         answer.map(move |answer| {
             let appended = rpc::decode_appended(answer?).map_err(|error| unreadable(&error))?;
             if entries > 0 && appended == Appended::Success {
                 stats.answered(target, begun.elapsed());
+                accepted.note(target, vote, begun);
             }
             Ok(appended)
         })
+    }
+
+    /// When the latest entries were sent that the member has accepted from a leader.
+    pub fn accepted(&self, leader: Vote) -> Option<Instant> {
+        self.network.accepted.at(self.target, leader)
     }
 
     /// Asks whether the member has voted for a leader, or follows it.
@@ -255,8 +277,11 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             }));
             return Box::pin(futures::future::ready(Ok(answers)));
         }
-        let input = Piggybacking::new(input);
-        let answers: BoxStream<'s, _> = Box::pin(Pipeline::new(peer, input));
+        let (network, membership) = (&peer.network, peer.network.store.membership());
+        let rank = Arc::new(network.ranking.join(peer.target, membership.membership()));
+        let input = Piggybacking::new(input, network.ticks.clone());
+        let input = Bulk::new(input, Arc::clone(&rank), network.ticks.clone());
+        let answers: BoxStream<'s, _> = Box::pin(Pipeline::new(peer, input, rank));
         Box::pin(futures::future::ready(Ok(answers)))
     }
 
@@ -265,7 +290,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
     }
 
     async fn pre_vote(&mut self, rpc: AskVote, option: RPCOption) -> Result<Voted, CallError> {
-        if self.network.store.is_election_running() {
+        if self.network.store.is_election_running() || self.network.is_patient() {
             return Err(call_error(&PeerError::NoAnswer));
         }
         self.network.stats.asks(self.target);

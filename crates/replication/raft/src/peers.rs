@@ -7,6 +7,7 @@ use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
 
 use crate::content::{FetchedContent, Offer};
+use crate::ticks::Ticks;
 
 /// Reaches the other members.
 pub trait RaftPeers: Send + Sync + 'static {
@@ -37,6 +38,18 @@ pub trait RaftPeers: Send + Sync + 'static {
     ) -> BoxFuture<'static, Result<Box<dyn FetchedContent>, String>> {
         let _ = (group, from, ticket);
         async { Err(NOT_MOVED.to_owned()) }.boxed()
+    }
+
+    /// The timer that the groups of this node share.
+    fn ticks(&self) -> Ticks {
+        Ticks::default()
+    }
+
+    /// Whether a member's silence may be this node's own fault: the node is short of CPU, and the
+    /// member is connected.
+    fn is_patient_with(&self, member: u64) -> bool {
+        let _ = member;
+        false
     }
 
     /// Whether this node has commands, to which members that catch up should give way.

@@ -56,6 +56,8 @@ impl Bounds {
 /// How steadily a leader has kept its lease in its term.
 pub(crate) struct StepDown {
     bounds: Bounds,
+    /// How much longer a lapse may last.
+    pub patience: Duration,
     term: u64,
     /// Since when it has had no lease.
     lapsed: Option<Instant>,
@@ -74,6 +76,7 @@ impl StepDown {
     pub fn new(bounds: Bounds) -> Self {
         Self {
             bounds,
+            patience: Duration::ZERO,
             term: 0,
             lapsed: None,
             last_loss: None,
@@ -90,6 +93,7 @@ impl StepDown {
         if term != self.term {
             *self = Self {
                 term,
+                patience: self.patience,
                 lapsed: Some(now),
                 stepped_down_at: self.stepped_down_at,
                 ..Self::new(self.bounds)
@@ -130,7 +134,7 @@ impl StepDown {
             return false;
         }
         if let Some(lapsed) = self.lapsed {
-            return now - lapsed >= lease;
+            return now - lapsed >= lease + self.patience;
         }
         self.lapsed = Some(now);
         let before = self.last_loss.replace(now);

@@ -1,12 +1,13 @@
 //! Carries the messages of the partitions' consensus.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
 use skep_protocol::{NodeId, PartitionId, node_message};
-use skep_raft::{FetchedContent, Offer, PeerError, RaftPeers};
+use skep_raft::{FetchedContent, Offer, PeerError, RaftPeers, Ticks};
 use skep_transport::{RequestError, SendError};
 
 use super::{CONSENSUS, Peers};
@@ -61,6 +62,16 @@ impl RaftPeers for Members {
             Ok(Box::new(fetched) as Box<dyn FetchedContent>)
         }
         .boxed()
+    }
+
+    fn ticks(&self) -> Ticks {
+        self.0.ticks.clone()
+    }
+
+    fn is_patient_with(&self, member: u64) -> bool {
+        let is_member = |node: &NodeId| u64::from(node.0) == member;
+        self.0.is_short_of_cpu.load(Ordering::Relaxed)
+            && self.0.connected_brokers().iter().any(is_member)
     }
 
     fn has_commands(&self) -> bool {

@@ -36,6 +36,29 @@ fn the_preferred_member_leads_first_and_all_get_every_entry() {
 }
 
 #[test]
+fn members_that_are_short_of_cpu_change_the_leader_only_after_a_long_silence() {
+    runtime().block_on(async {
+        let mut cluster = Cluster::start(3, [0, 1, 2], QUICK).await;
+        cluster.net.is_patient.store(true, Ordering::Relaxed);
+        cluster.all_vote().await;
+        let begun = std::time::Instant::now();
+        cluster.write(0).await;
+        cluster.all_have(0..1).await;
+        let silent = cluster.leader().await;
+        cluster.net.cut_off(silent);
+        let handles = [0, 1, 2].map(|node| cluster.handle(node));
+        let has_changed = |node: u64| handles[node as usize].is_leader() != (node == silent);
+        until("a change", || (0..3).any(has_changed)).await;
+        assert!(begun.elapsed() > Duration::from_secs(2));
+        until("a successor", || {
+            has_changed(silent) && handles.iter().any(|it| it.is_leader())
+        })
+        .await;
+        cluster.stop_all().await;
+    });
+}
+
+#[test]
 fn another_member_leads_after_a_crash_and_the_old_one_rejoins() {
     runtime().block_on(async {
         let mut cluster = Cluster::start(2, [0, 1, 2], QUICK).await;

@@ -148,6 +148,8 @@ pub struct Net {
     pub fetches_under_way: AtomicU64,
     /// Whether members that catch up need turns.
     pub has_commands: AtomicBool,
+    /// Whether all members are short of CPU.
+    pub is_patient: AtomicBool,
     /// The turns that they may take, and those that they have asked for, in bytes.
     pub turns: Semaphore,
     pub turns_asked: Mutex<Vec<usize>>,
@@ -168,6 +170,7 @@ impl Net {
             fetches_begun: AtomicU64::new(0),
             fetches_under_way: AtomicU64::new(0),
             has_commands: AtomicBool::new(false),
+            is_patient: AtomicBool::new(false),
             turns: Semaphore::new(0),
             turns_asked: Mutex::default(),
             handles: Mutex::default(),
@@ -296,6 +299,10 @@ impl RaftPeers for Way {
             Ok(Box::new(UpTo(index)) as Box<dyn FetchedContent>)
         }
         .boxed()
+    }
+
+    fn is_patient_with(&self, member: u64) -> bool {
+        member != self.own && self.net.is_patient.load(Ordering::Relaxed)
     }
 
     fn has_commands(&self) -> bool {
