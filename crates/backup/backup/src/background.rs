@@ -13,14 +13,10 @@ use std::task::Poll;
 use std::thread;
 
 use skep_blob::due;
-use skep_governor::{Kind, Work, has_commands, is_governed, work, work_due};
+use skep_governor::{BACKGROUND_NICENESS, Kind, Work, has_commands, is_governed, work, work_due};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::{JoinHandle, spawn_blocking};
-
-/// The lowest priority. A backup uses idle cores fully. On busy cores each of its threads gets
-/// about a hundredth; with a dozen threads the backup still makes progress.
-const NICENESS: i32 = 19;
 
 /// Why a piece of work has no result.
 #[derive(Debug, thiserror::Error)]
@@ -144,7 +140,7 @@ async fn on_own_thread<T: Send + 'static>(
 }
 
 fn lower_priority() {
-    skep_governor::lower_thread_priority(NICENESS);
+    skep_governor::lower_thread_priority(BACKGROUND_NICENESS);
 }
 
 #[cfg(test)]
@@ -161,7 +157,7 @@ mod tests {
     async fn work_has_low_priority_and_its_caller_keeps_its_own() {
         let before = niceness();
         let lowered = match cfg!(target_os = "linux") {
-            true => (before + NICENESS).min(19),
+            true => (before + BACKGROUND_NICENESS).min(19),
             false => before,
         };
         assert_eq!(run(niceness).await.unwrap(), lowered);

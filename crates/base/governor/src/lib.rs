@@ -32,7 +32,7 @@ mod work;
 pub use activity::Commands;
 pub use awaited::{Awaited, Hurry, Waiting};
 pub use pieces::{PIECE_BYTES, read_in_pieces, write_in_pieces};
-pub use priority::lower_thread_priority;
+pub use priority::{BACKGROUND_NICENESS, lower_thread_priority};
 pub use turns::{Kind, Status, has_commands, status, used};
 pub use unsynced::Unsynced;
 pub use watch::{Governed, disable, govern, is_governed};

@@ -18,9 +18,6 @@ use crate::retention::{assess, expire};
 use crate::segments::{Extent, Span, plan, seal};
 use crate::storage::Shared;
 
-/// The thread gets processor time that nobody else wants.
-const NICENESS: i32 = 19;
-
 /// Pause while the clock has not been compared with other brokers'.
 const CLOCK_PAUSE: Duration = Duration::from_millis(250);
 
@@ -61,7 +58,7 @@ impl Upkeep {
         let its_own = Arc::clone(&shared);
         let thread = std::thread::Builder::new().name("index-upkeep".to_owned());
         let thread = thread.spawn(move || {
-            skep_governor::lower_thread_priority(NICENESS);
+            skep_governor::lower_thread_priority(skep_governor::BACKGROUND_NICENESS);
             let (mut expired_at, agenda, mut assessed) = (None, RefCell::default(), 0);
             while its_own.check_open().is_ok() {
                 if its_own.settings.clock.is_pending() {

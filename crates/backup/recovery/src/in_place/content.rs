@@ -16,9 +16,6 @@ use tokio::sync::oneshot;
 use crate::in_place::read::Read;
 use crate::restore::{LayoutSource, RestoreRequest, Restored, restore};
 
-/// The lowest priority.
-const NICENESS: i32 = 19;
-
 /// Restores into a directory, which is empty; or finds out whether it could. The brokers of one
 /// restore have the same `id`, which no other restore has.
 pub async fn fill(
@@ -56,7 +53,7 @@ pub async fn fill(
         };
         // Somebody waits for the answer of a dry run, which does next to nothing.
         if !dry_run {
-            skep_governor::lower_thread_priority(NICENESS);
+            skep_governor::lower_thread_priority(skep_governor::BACKGROUND_NICENESS);
         }
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
