@@ -1,7 +1,9 @@
 //! External inputs of an evaluation besides the command.
 
+use std::sync::Arc;
+
 use skep_bpmn::timer::TimeZone;
-use skep_feel::Environment;
+use skep_feel::{Environment, Finished};
 use skep_protocol::trace::Sampler;
 use skep_protocol::{FeatureLevel, Key, PartitionId, Position};
 
@@ -91,4 +93,23 @@ pub struct Context {
     pub runaway: Option<Key>,
     /// Whether all instances together have taken that many since the last wait.
     pub is_long_chain: bool,
+}
+
+/// The results of a continuation's long expressions.
+#[derive(Debug, Clone)]
+pub struct Resumed {
+    /// Time and seed of its first attempt, which all its expressions keep.
+    pub(crate) time: i64,
+    pub(crate) seed: u64,
+    pub(crate) finished: Vec<Arc<Finished>>,
+}
+
+impl Resumed {
+    pub(crate) const fn of(context: &Context) -> Resumed {
+        Resumed {
+            time: context.time,
+            seed: context.seed,
+            finished: Vec::new(),
+        }
+    }
 }

@@ -3,6 +3,7 @@
 mod dry_run;
 mod ends;
 mod oversized;
+mod sliced;
 mod unknown;
 
 use std::borrow::Cow;
@@ -31,6 +32,7 @@ use crate::{Context, EngineConfig, Outcome};
 
 pub use dry_run::Tried;
 pub use ends::{BeforeEnd, before_ends};
+pub use sliced::LongExpression;
 
 /// An input to be evaluated.
 #[derive(Debug, Clone, PartialEq)]
@@ -179,25 +181,10 @@ impl Engine {
         watch: &mut dyn Watch,
     ) -> std::result::Result<Outcome, StateError> {
         self.subject = None;
-        let is_client = matches!(input, Input::Client { .. });
         let buffers = std::mem::take(&mut self.buffers);
         let (mut p, subject) = self.begin(txn, context);
         p.reuse(buffers);
-        if let Input::Ban {
-            process_instance,
-            reason,
-        } = input
-        {
-            if banned::can_be_banned(&mut p, *process_instance)? {
-                banned::ban(&mut p, *process_instance, Position::NONE, reason)?;
-            }
-        } else if let Some(first) = accept(&mut p, input)? {
-            let of_first = Subject::of_first(&first.command, is_client);
-            evaluate(&mut p, &first, of_first, &mut Watched { watch, subject })?;
-        }
-        if let Some(error) = p.hierarchies.error.take() {
-            return Err(error);
-        }
+        run(&mut p, input, &mut Watched { watch, subject })?;
         let (outcome, buffers) = p.finish_with_buffers();
         self.buffers = buffers;
         Ok(outcome)
@@ -417,6 +404,29 @@ fn own_command(input: &Input) -> Option<&Command> {
     }
 }
 
+/// Evaluates an input, except for the final writes.
+fn run(p: &mut Processing, input: &Input, watched: &mut Watched) -> Result<()> {
+    if let Input::Ban {
+        process_instance,
+        reason,
+    } = input
+    {
+        if banned::can_be_banned(p, *process_instance)? {
+            banned::ban(p, *process_instance, Position::NONE, reason)?;
+        }
+    } else if let Some(first) = accept(p, input)? {
+        p.can_wait = matches!(input, Input::Continuation { .. });
+        let is_client = matches!(input, Input::Client { .. });
+        evaluate(
+            p,
+            &first,
+            Subject::of_first(&first.command, is_client),
+            watched,
+        )?;
+    }
+    p.hierarchies.error.take().map_or(Ok(()), Err)
+}
+
 /// The command of an input, with the position of its record.
 struct Accepted<'a> {
     command: Cow<'a, Command>,
@@ -498,6 +508,7 @@ fn evaluate(
     // What a process does by itself needs no permission.
     p.rights = None;
     p.retry = None;
+    p.can_wait = true;
     loop {
         if p.follow_ups_left == 0 || p.is_long() {
             p.leave_follow_ups();
@@ -511,6 +522,7 @@ fn evaluate(
         subject = subject.of_follow_up(&next.command, p);
         step(p, &next.command, subject, watched)?;
     }
+    p.can_wait = false;
     channel::send_deferred(p)
 }
 

@@ -127,6 +127,14 @@ pub const CONDITION_BYTES_AT_ONCE: usize = 4 << 20;
 /// later: about a tenth of a second.
 pub const EXPRESSION_STEPS_AT_ONCE: u64 = 3_000_000;
 
+/// Steps after which an element's expression moves to another thread: some tens of milliseconds,
+/// against which the additional commits are small.
+pub const EXPRESSION_SLICE_STEPS: u64 = 1_000_000;
+
+/// How often that happens in one step, whose variables may keep changing. Further expressions run on
+/// the partition's thread.
+pub const DEFERRALS_MAX: usize = 8;
+
 /// Steps of expressions after which a client's request evaluates no further conditional start event,
 /// unless the step limit of an expression is higher.
 pub const CONDITIONAL_STARTS_STEPS_MAX: u64 = 16_000_000;

@@ -90,6 +90,12 @@ pub(crate) struct Processing<'a> {
     environments: u64,
     /// Steps that expressions have taken.
     pub expression_steps: u64,
+    /// Steps after which an expression is deferred, if the current command allows that.
+    pub slice: u64,
+    /// Whether the current command is a follow-up command, which can wait.
+    pub can_wait: bool,
+    /// The results of deferred expressions.
+    pub resumed: Option<crate::Resumed>,
     /// The results so far.
     pub outcome: Outcome,
     /// Follow-up commands that are not evaluated yet.
@@ -139,6 +145,9 @@ impl<'a> Processing<'a> {
             keys_given_before: 0,
             environments: 0,
             expression_steps: 0,
+            slice: u64::MAX,
+            can_wait: false,
+            resumed: None,
             outcome: Outcome::default(),
             follow_ups: VecDeque::new(),
             follow_ups_left: limits::FOLLOW_UPS_MAX,
@@ -158,9 +167,15 @@ impl<'a> Processing<'a> {
     /// `uuid()` for many elements.
     pub fn next_environment(&mut self) -> skep_feel::Environment {
         self.environments += 1;
-        self.config
-            .environment(&self.context)
-            .fork(self.environments)
+        let (mut context, mut finished) = (self.context, Vec::new());
+        if let Some(resumed) = &self.resumed {
+            (context.time, context.seed) = (resumed.time, resumed.seed);
+            finished.clone_from(&resumed.finished);
+        }
+        let mut environment = self.config.environment(&context).fork(self.environments);
+        environment.slice = if self.can_wait { self.slice } else { u64::MAX };
+        environment.finished = finished;
+        environment
     }
 
     /// Uses the buffers of an earlier evaluation, before anything is evaluated.

@@ -6,9 +6,9 @@ use jiff::tz::TimeZone;
 
 use crate::ast::Program;
 use crate::boxed::{Boxed, TableTrace};
+use crate::deferral::{self, Finished};
 use crate::dialect::Dialect;
 use crate::error::{EvaluationError, ParseError, Warning};
-use crate::eval::Evaluator;
 use crate::limits::FUEL_DEFAULT;
 use crate::parser::{self, Types};
 use crate::value::Value;
@@ -72,6 +72,10 @@ pub struct Environment {
     pub spent_steps: u64,
     /// Estimated memory of their results.
     pub held_bytes: u64,
+    /// Steps after which an evaluation unwinds with a [`Deferred`](crate::Deferred).
+    pub slice: u64,
+    /// The results of those.
+    pub finished: Vec<Arc<Finished>>,
 }
 
 impl Environment {
@@ -83,6 +87,8 @@ impl Environment {
             fuel: FUEL_DEFAULT,
             spent_steps: 0,
             held_bytes: 0,
+            slice: u64::MAX,
+            finished: Vec::new(),
         }
     }
 
@@ -187,6 +193,10 @@ impl Expression {
         &self.program
     }
 
+    pub(crate) fn shared_program(&self) -> &Arc<Program> {
+        &self.program
+    }
+
     /// Number of comparisons of its texts with multi-word names: the cost of compiling besides the
     /// length.
     pub fn names_tried(&self) -> usize {
@@ -223,7 +233,7 @@ impl Expression {
         scope: &dyn Scope,
         env: &Environment,
     ) -> Result<Evaluation, EvaluationError> {
-        Evaluator::new(&self.program, scope, env).run()
+        deferral::evaluate(self, scope, env, false).0
     }
 
     /// Evaluates the expression. If it is a decision table, also returns its inputs and matched
@@ -233,6 +243,6 @@ impl Expression {
         scope: &dyn Scope,
         env: &Environment,
     ) -> (Result<Evaluation, EvaluationError>, Option<TableTrace>) {
-        Evaluator::new(&self.program, scope, env).run_traced()
+        deferral::evaluate(self, scope, env, true)
     }
 }

@@ -19,6 +19,7 @@ mod ast;
 mod boxed;
 mod builtins;
 mod canonical;
+mod deferral;
 mod dialect;
 mod error;
 mod eval;
@@ -43,6 +44,7 @@ pub use boxed::{
     TableTrace, Violation,
 };
 pub use canonical::{canonical_json, json_eq};
+pub use deferral::{Deferred, Finished};
 pub use dialect::Dialect;
 pub use error::{EvaluationError, Failure, ParseError, ParseErrorCause, Warning, WarningKind};
 pub use expression::{Environment, Evaluation, Expression, HOST, NoVariables, Scope};

@@ -3,26 +3,35 @@
 //!
 //! **Invariant**: a command that is refused or withdrawn here is never evaluated.
 
+mod backlog;
 mod class;
 mod queues;
 #[cfg(test)]
 mod tests;
 mod throttle;
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use skep_engine::owners::Target;
 use skep_protocol::values::JobBatch;
 use skep_protocol::{Command, Intent, RequestId};
 use skep_system::cluster_clock::ClusterClock;
 use skep_system::memory::{Budget, Pool, Reservation};
 use skep_system::rate::{Bucket, Rate};
 
+pub(crate) use self::backlog::Backlog;
+pub(crate) use self::class::lane;
 pub use self::class::{Class, expires};
 use self::queues::Queues;
 pub use self::throttle::{Lag, Throttle};
-use crate::limits::{COMMAND_OVERHEAD_BYTES, COMMIT_TIME_MAX, FINISH_OVERDRAFT, INBOX_COMMANDS};
+use crate::limits::{
+    COMMAND_OVERHEAD_BYTES, COMMIT_TIME_MAX, FINISH_OVERDRAFT, INBOX_COMMANDS,
+    LONG_STEPS_WAITING_MAX,
+};
+use crate::turns::Lane;
 use crate::{DryRun, Refusal};
 
 /// What the partitions of a node share.
@@ -131,6 +140,8 @@ pub struct Admission {
 
 struct State {
     queues: Queues<Admitted>,
+    /// The number of [`Backlog`]s of each lane that has any.
+    backlogs: BTreeMap<Lane, usize>,
     disk: DiskSpace,
     is_paused: bool,
     is_closed: bool,
@@ -147,6 +158,7 @@ impl Admission {
             limits,
             state: Mutex::new(State {
                 queues: Queues::new(now),
+                backlogs: BTreeMap::new(),
                 disk: DiskSpace::Enough,
                 is_paused: false,
                 is_closed: false,
@@ -208,6 +220,7 @@ impl Admission {
         let is_full = !is_exempt && waiting >= self.limits.waiting_max as usize;
         let may_shed = self.limits.is_adaptive && class.is_new_work();
         if is_full
+            || may_shed && state.backlogs.get(&lane) >= Some(&LONG_STEPS_WAITING_MAX)
             || may_shed
                 && state
                     .queues
@@ -248,6 +261,25 @@ impl Admission {
         if let Some(admitted) = state.queues.remove(class, ticket) {
             state.stats.expired += 1;
             self.left(&admitted);
+        }
+    }
+
+    /// The oldest commands for existing instances whose process is unknown, if it is time for turns.
+    pub(crate) fn unsorted(&self) -> Vec<(u64, Option<Target>)> {
+        let target = |admitted: &Admitted| match &admitted.work {
+            Work::Command(command, _) | Work::DryRun(DryRun { command, .. }) => Target::of(command),
+        };
+        let state = self.state();
+        let unsorted = state.queues.unsorted(Instant::now());
+        unsorted
+            .map(|(ticket, admitted)| (ticket, target(admitted)))
+            .collect()
+    }
+
+    /// Gives these commands their lanes, if they have any.
+    pub(crate) fn sort(&self, sorted: Vec<(u64, Option<Lane>)>) {
+        if !sorted.is_empty() {
+            self.state().queues.sort(sorted);
         }
     }
 

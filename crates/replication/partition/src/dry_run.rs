@@ -14,7 +14,7 @@ use skep_engine::{Context, Failure, Input, Tried};
 use skep_protocol::{Command, Position};
 use skep_state::Transaction;
 
-use crate::process::failure_of;
+use crate::evaluation::{IS_FATAL, failure_of};
 use crate::replica::{Queued, Replica};
 use crate::{Consensus, Effects, Refusal, ReplicaError};
 
@@ -118,7 +118,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             request: None,
         };
         if self.is_fatal(&input) {
-            let failure = Failure::Panic(crate::process::IS_FATAL.to_owned());
+            let failure = Failure::Panic(IS_FATAL.to_owned());
             return Ok(Err(self.engine.dry_run_failed(&command, &failure)));
         }
         let mut txn = Transaction::new(&self.overlay);

@@ -10,12 +10,27 @@ use skep_protocol::RecordValue;
 use crate::admission::{Admission, Admitted, DiskSpace, Work};
 use crate::limits::OWN_WORK_PAUSE_MS;
 use crate::replica::{Queued, Replica};
-use crate::{Consensus, Effects, Refusal};
+use crate::turns::Lane;
+use crate::{Consensus, Effects, Refusal, ReplicaError};
 
 impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Lets the replica take its commands from there. Call it before the first event.
     pub fn set_admission(&mut self, admission: Arc<Admission>) {
         self.admission = admission;
+    }
+
+    /// Moves commands for existing instances to the lanes of their processes, once they have to wait.
+    pub(crate) fn sort_admitted(&mut self) -> Result<(), ReplicaError> {
+        let mut sorted = Vec::new();
+        for (ticket, target) in self.admission.unsorted() {
+            let process = target.map(|it| it.process(&self.overlay)).transpose()?;
+            let lane = process
+                .flatten()
+                .map(|(tenant, key)| Lane::of(&tenant, key.0));
+            sorted.push((ticket, lane));
+        }
+        self.admission.sort(sorted);
+        Ok(())
     }
 
     /// Brings the next input that may be evaluated to the front of the queue.

@@ -4,7 +4,8 @@
 //! [`Replica`] is a state machine without threads or clocks: events go in, [`Effects`] come out.
 //! [`thread`] runs it on a thread of its own; the simulator runs many on one thread. It reads a
 //! clock only for [`ReplicaMetrics`] and, after [`Replica::go_by_clock`], to share processing time:
-//! that changes the order of evaluations and the size of batches, never a result.
+//! that changes the order of evaluations and the size of batches, never a result. Only then does it
+//! start threads, for long expressions.
 //!
 //! **Invariants**
 //! - A batch is applied if its epoch is the current one and its sequence the next; otherwise it is
@@ -39,6 +40,7 @@ mod due_timers;
 mod effects;
 mod empty_batch;
 mod error;
+mod evaluation;
 mod event_queue;
 mod feature_level;
 mod fence;
@@ -50,6 +52,7 @@ mod job_types;
 mod job_waiters;
 mod leader;
 pub mod limits;
+mod long_steps;
 mod metrics;
 mod open_incidents;
 mod own_work;
@@ -73,6 +76,7 @@ pub use crash_marker::{CrashMarker, CrashMarkerFile};
 pub use dry_run::{DryRun, DryRunAnswer};
 pub use effects::{Effects, EpochStart, Refusal, Role};
 pub use error::ReplicaError;
+pub use evaluation::failure_of;
 pub use inbox::{Event, Inbox, Receiver, inbox};
 pub use job_types::{JOB_TYPES, JobTypeNames};
 pub use job_waiters::{JobWaiters, Parking};
@@ -80,7 +84,6 @@ pub use metrics::ReplicaMetrics;
 pub use metrics::activity::{
     AGES, Activity, Aged, ELEMENT_TYPES, ElementAction, Happened, JobAction,
 };
-pub use process::failure_of;
 pub use replace::FrozenContent;
 #[cfg(feature = "testkit")]
 pub use replica::testkit;

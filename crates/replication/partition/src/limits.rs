@@ -140,6 +140,15 @@ pub const DUE_POLL_MS: i64 = 20;
 /// The same while no write has named an earlier due time: a safeguard, rare enough to cost nothing.
 pub const DUE_RECHECK_MS: i64 = 1_000;
 
+/// Milliseconds between two looks whether a long expression has its result.
+pub const LONG_STEP_POLL_MS: i64 = 5;
+
+/// Steps of a process that may wait for their long expressions before its new work is refused.
+pub const LONG_STEPS_WAITING_MAX: usize = 64;
+
+/// Commands whose process is looked up before a batch, which takes a fraction of its time.
+pub const SORTED_AT_ONCE: usize = 1_024;
+
 /// Milliseconds without acknowledgement after which commands for another partition are sent again.
 pub const RESEND_MS: i64 = 1_000;
 

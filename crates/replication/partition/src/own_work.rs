@@ -13,11 +13,15 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use skep_engine::LongExpression;
 use skep_engine::due_timers::DueTimer;
 use skep_protocol::{Command, Key, Position, ProcessInstanceIntent, Record, RecordValue};
 
+use crate::admission::Backlog;
 use crate::due_timers::DueTimers;
 use crate::limits::{ASKED_AHEAD_MAX, OWN_AHEAD_MAX};
+use crate::long_steps::LongSteps;
+use crate::turns::Lane;
 
 /// The next piece of the partition's own work.
 #[derive(Debug, PartialEq)]
@@ -42,6 +46,8 @@ struct Chain {
     busiest: (u64, i64),
     /// The steps of all instances.
     total: u64,
+    /// The lane of the client's command that has begun it.
+    origin: Option<Lane>,
 }
 
 /// Queues of the partition's own work; see the module documentation.
@@ -50,6 +56,9 @@ pub(crate) struct OwnWork {
     due: VecDeque<Command>,
     pub timers: DueTimers,
     chains: VecDeque<Chain>,
+    /// The chains that wait for a long expression, by their first position.
+    deferred: BTreeMap<Position, Chain>,
+    pub long_steps: LongSteps,
     /// The chain of the running evaluation: the evaluation's follow-up commands are appended to it.
     current: Chain,
     /// Nothing is evaluated before this time.
@@ -170,6 +179,32 @@ impl OwnWork {
         let chain = std::mem::take(&mut self.current);
         if !chain.positions.is_empty() {
             self.chains.push_back(chain);
+        }
+    }
+
+    /// Notes the lane of the client's command with which the running chain begins.
+    pub fn set_origin(&mut self, lane: Lane) {
+        self.current.origin = Some(lane);
+    }
+
+    /// See [`OwnWork::set_origin`].
+    pub const fn origin(&self) -> Option<Lane> {
+        self.current.origin
+    }
+
+    /// Stops the running chain at a continuation with a long expression.
+    pub fn defer(&mut self, position: Position, expression: LongExpression, backlog: Backlog) {
+        self.current.positions.push_front(position);
+        self.deferred
+            .insert(position, std::mem::take(&mut self.current));
+        self.long_steps.defer(position, expression, backlog);
+    }
+
+    /// Continues such a chain, if one can go on.
+    pub fn resume(&mut self) {
+        if let Some(position) = self.long_steps.poll() {
+            let chain = self.deferred.remove(&position);
+            self.chains.push_front(chain.expect("it was deferred"));
         }
     }
 

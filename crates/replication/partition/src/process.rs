@@ -1,31 +1,27 @@
 //! The leader's processor: turns commands into batches and proposes them.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use skep_engine::due_timers::DueTimer;
 use skep_engine::tables::clock::{self, Setting};
 use skep_engine::tables::{checkpoint, due_time};
-use skep_engine::{Context, Engine, Failed, Failure, Input, Outcome, Subject};
+use skep_engine::{Context, Engine, Input, Outcome};
 use skep_protocol::{BatchHeader, CheckpointId, Position, RequestId, WriteOp};
-use skep_state::{Layer, LimitExceeded, Op, Transaction};
-use tracing::{error, warn};
+use skep_state::{Layer, Op};
+use tracing::error;
 
-use crate::admission::Class;
+use crate::admission::{Class, lane};
 use crate::backups::required_before;
 use crate::due_fronts::FromFronts;
 use crate::leader::{InFlight, Leadership, Leading};
 use crate::limits::{
     BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, BATCH_TIME_MAX, BATCHES_IN_FLIGHT_MAX, DRY_RUNS_HELD_MAX,
-    DUE_RECHECK_MS, REQUESTS_HELD_MAX,
+    DUE_RECHECK_MS, LONG_STEP_POLL_MS, REQUESTS_HELD_MAX,
 };
 use crate::own_work::{Own, OwnWork, Stopwatch};
 use crate::replica::{Queued, Replica};
 use crate::{Activity, Consensus, Effects, ReplicaError};
-
-/// Why a command is refused that has crashed the process.
-pub(crate) const IS_FATAL: &str = "Evaluating it has crashed the broker more than once";
 
 /// A batch being built.
 struct Building {
@@ -67,6 +63,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.shed_late();
         self.feed_due()?;
         self.feed_bans();
+        self.own_work.resume();
+        self.sort_admitted()?;
         // What is not proposed takes no room, which would end its turn.
         let mut unproposed = Duration::ZERO;
         while self.has_room() && unproposed < BATCH_TIME_MAX && self.has_work() {
@@ -210,9 +208,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             .admission
             .ready_in()
             .map(|time| self.now + time.as_micros().div_ceil(1_000) as i64);
+        let is_deferring = self.own_work.long_steps.is_busy();
         let held_back = own
             .into_iter()
             .chain(admitted)
+            .chain(is_deferring.then_some(self.now + LONG_STEP_POLL_MS))
             .min()
             .filter(|_| works && self.has_room());
         // What is left after a turn in which nothing was proposed.
@@ -525,64 +525,12 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             .took(is_own, if is_new { took * 3 } else { took });
         if !outcome.continuations.is_empty() {
             self.own_work.count_steps(&outcome.records);
+            if let Input::Client { command, .. } = input {
+                self.own_work.set_origin(lane(command));
+            }
         }
         self.own_work
             .evaluated(std::mem::take(&mut outcome.continuations));
-    }
-
-    /// Evaluates an input in a transaction. After a panic or an exceeded limit, drops the
-    /// transaction and lets the engine decide what to do with the input.
-    fn evaluate_safely(
-        &mut self,
-        input: &Input,
-        context: &Context,
-    ) -> Result<(Outcome, Layer), ReplicaError> {
-        if self.is_fatal(input) {
-            let mut txn = Transaction::new(&self.overlay);
-            let refused = self
-                .engine
-                .refuse(input.clone(), &mut txn, context, IS_FATAL)?;
-            let writes = txn.into_writes();
-            return Ok(self.take_failed(refused, writes));
-        }
-        let mut txn = Transaction::new(&self.overlay);
-        let (engine, crash_marker) = (&mut self.engine, &mut self.crash_marker);
-        let result = catch_unwind(AssertUnwindSafe(|| {
-            engine.process_watched(input, &mut txn, context, &mut **crash_marker)
-        }));
-        self.crash_marker.completed();
-        let failure = match result {
-            Ok(outcome) => return Ok((outcome?, txn.into_writes())),
-            Err(panic) => failure_of(
-                &*panic,
-                "the command is rejected, or its process instance is banned",
-            ),
-        };
-        let mut txn = Transaction::new(&self.overlay);
-        let failed = self
-            .engine
-            .failed(input.clone(), &mut txn, context, &failure)?;
-        let writes = txn.into_writes();
-        Ok(self.take_failed(failed, writes))
-    }
-
-    fn take_failed(&mut self, failed: Failed, writes: Layer) -> (Outcome, Layer) {
-        match failed.again {
-            Some(Input::Internal(command)) => self.own_work.again(Own::Due(command)),
-            Some(Input::Continuation { position, .. }) => {
-                self.own_work.again(Own::Continuation(position));
-            }
-            Some(input) => self.queue.push_front(input.into()),
-            None => {}
-        }
-        (failed.outcome, writes)
-    }
-
-    /// Whether evaluating an input has crashed the process too often.
-    pub(crate) fn is_fatal(&self, input: &Input) -> bool {
-        !self.to_refuse.is_empty()
-            && Subject::of_input(input)
-                .is_some_and(|input| self.to_refuse.iter().any(|subject| subject.is_same(&input)))
     }
 
     fn propose(&mut self, mut building: Building) {
@@ -646,31 +594,4 @@ fn into_wire(op: &Op) -> WriteOp<&Bytes> {
         Op::Put(value) => WriteOp::Put(value),
         Op::Delete => WriteOp::Delete,
     }
-}
-
-/// Why an evaluation has not ended. `consequence` tells the operator what follows from a panic.
-pub fn failure_of(panic: &(dyn std::any::Any + Send), consequence: &str) -> Failure {
-    match LimitExceeded::from_panic(panic) {
-        Some(limit) => {
-            warn!(%limit, "a command exceeds a limit; a client's command is rejected, a later step raises an incident");
-            Failure::Limit(limit)
-        }
-        None => {
-            let message = panic_text(panic);
-            error!(
-                message,
-                "processing a command failed unexpectedly; {consequence}"
-            );
-            Failure::Panic(message)
-        }
-    }
-}
-
-/// The message of a panic.
-pub(crate) fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
-    panic
-        .downcast_ref::<String>()
-        .cloned()
-        .or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()))
-        .unwrap_or_else(|| "a panic without text".to_owned())
 }

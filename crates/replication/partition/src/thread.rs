@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 use skep_system::cluster_clock::ClusterClock;
 use tracing::{error, info};
 
+use crate::evaluation::panic_text;
 use crate::leader::Leadership;
 use crate::limits::APPLY_DEFERRED_MAX;
-use crate::process::panic_text;
 use crate::{Consensus, Effects, Event, Reading, Receiver, Replica, ReplicaError};
 
 /// Number of events handled before the replica runs: bounds how long a flood of events can delay an

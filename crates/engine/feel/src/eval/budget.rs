@@ -37,15 +37,15 @@ impl Evaluator<'_> {
 
     #[inline]
     pub(crate) fn charge(&mut self, steps: u64) -> Evaluated<()> {
-        match self.fuel.checked_sub(steps) {
-            Some(rest) => {
-                self.fuel = rest;
-                Ok(())
+        if let Some(rest) = self.fuel.checked_sub(steps) {
+            self.fuel = rest;
+            if rest >= self.fuel_after_slice {
+                return Ok(());
             }
-            None => Err(Stop::new(Failure::OutOfFuel {
-                fuel: self.env.fuel,
-            })),
         }
+        Err(Stop::new(Failure::OutOfFuel {
+            fuel: self.env.fuel,
+        }))
     }
 
     pub(crate) fn charge_elements(&mut self, count: usize) -> Evaluated<()> {

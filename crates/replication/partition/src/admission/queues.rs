@@ -9,7 +9,8 @@ use std::time::{Duration, Instant};
 
 use super::class::Class;
 use crate::limits::{
-    BULK_COMMANDS_MAX, BULK_DELAY_MAX, QUEUE_DELAY_MAX, QUEUE_DELAY_TARGET, TURNS_AFTER,
+    BULK_COMMANDS_MAX, BULK_DELAY_MAX, QUEUE_DELAY_MAX, QUEUE_DELAY_TARGET, SORTED_AT_ONCE,
+    TURNS_AFTER,
 };
 use crate::turns::{Lane, Turns};
 
@@ -39,6 +40,9 @@ struct Waiting<T> {
 }
 
 struct Queue<T> {
+    class: Class,
+    /// Commands with later tickets may not be in their lanes yet.
+    sorted_up_to: u64,
     /// By ticket.
     waiting: BTreeMap<u64, Waiting<T>>,
     turns: Turns<u64>,
@@ -66,15 +70,19 @@ impl<T> Queue<T> {
 
     /// The lane and the ticket of the next command.
     fn next(&self, now: Instant) -> Option<(Lane, u64)> {
-        match self.delay(now) < TURNS_AFTER {
-            true => self.turns.oldest(),
-            false => self.turns.fairest(),
-        }
+        // One that is not in its lane could overtake another for the same instance.
+        let is_sorted = |(_, ticket): &(Lane, u64)| *ticket <= self.sorted_up_to;
+        let fairest = (self.delay(now) >= TURNS_AFTER).then(|| self.turns.fairest());
+        fairest
+            .flatten()
+            .filter(is_sorted)
+            .or_else(|| self.turns.oldest())
     }
 
     /// When the next command is owed a turn.
     fn next_owed_at(&self, now: Instant) -> Instant {
-        let Some((lane, _)) = self.next(now).filter(|_| self.turns.lanes() > 1) else {
+        let has_rivals = self.class.is_new_work() && self.turns.lanes() > 1;
+        let Some((lane, _)) = has_rivals.then(|| self.next(now)).flatten() else {
             return self.owed_at;
         };
         let own = self.lanes_owed_at.get(&lane).copied();
@@ -98,6 +106,9 @@ impl<T> Queue<T> {
             return;
         };
         self.turns.charge(lane, took);
+        if !self.class.is_new_work() {
+            return;
+        }
         if self.lanes_owed_at.len() >= OWED_LANES_MAX {
             self.lanes_owed_at.clear();
         }
@@ -142,7 +153,9 @@ pub(super) struct Queues<T> {
 
 impl<T> Queues<T> {
     pub fn new(now: Instant) -> Queues<T> {
-        let queue = |_| Queue {
+        let queue = |class| Queue {
+            class,
+            sorted_up_to: if class == Class::Finish { 0 } else { u64::MAX },
             waiting: BTreeMap::new(),
             turns: Turns::default(),
             running: None,
@@ -224,9 +237,35 @@ impl<T> Queues<T> {
         self.tickets
     }
 
-    /// Whether the last command was the first one of its lane, which may be owed a turn.
+    /// The oldest commands for existing instances that are not sorted, if it is time for turns.
+    pub fn unsorted(&self, now: Instant) -> impl Iterator<Item = (u64, &T)> {
+        let queue = &self.queues[Class::Finish as usize];
+        let count = if queue.delay(now) < TURNS_AFTER {
+            0
+        } else {
+            SORTED_AT_ONCE
+        };
+        let unsorted = queue.waiting.range(queue.sorted_up_to + 1..).take(count);
+        unsorted.map(|(ticket, waiting)| (*ticket, &waiting.item))
+    }
+
+    /// Moves these to their lanes, unless they have left.
+    pub fn sort(&mut self, sorted: Vec<(u64, Option<Lane>)>) {
+        let queue = &mut self.queues[Class::Finish as usize];
+        for (ticket, lane) in sorted {
+            queue.sorted_up_to = ticket;
+            if let Some(lane) = lane.filter(|_| queue.turns.remove(ticket).is_some()) {
+                queue.turns.push(lane, ticket);
+            }
+        }
+    }
+
+    /// Whether the last command was the first one of its class, or of a lane that may be owed a turn.
     pub fn has_new_lane(&self, class: Class, lane: Lane) -> bool {
-        self.queues[class as usize].turns.waiting(lane) == 1
+        match class.is_new_work() {
+            true => self.queues[class as usize].turns.waiting(lane) == 1,
+            false => self.len(class) == 1,
+        }
     }
 
     pub fn remove(&mut self, class: Class, ticket: u64) -> Option<T> {
@@ -270,7 +309,7 @@ impl<T> Queues<T> {
         let queue = &mut self.queues[class as usize];
         queue.taken = queue.taken.saturating_add(1);
         let (lane, ticket) = queue.next(now)?;
-        queue.running = class.is_new_work().then_some(lane);
+        queue.running = Some(lane);
         queue.remove(ticket)
     }
 
@@ -426,6 +465,34 @@ mod tests {
             }
         }
         longest
+    }
+
+    #[test]
+    fn completion_of_a_quiet_process_overtakes_only_once_it_is_sorted() {
+        let start = Instant::now();
+        let [busy, quiet] = ["busy", "quiet"].map(|id| Lane::of(&Default::default(), id));
+        let (mut queues, late) = (Queues::new(start), start + TURNS_AFTER);
+        for number in 0..10 {
+            let process = if number == 9 { quiet } else { busy };
+            queues.push(Class::Finish, Lane::default(), (process, number), start);
+        }
+        assert_eq!(queues.unsorted(start).count(), 0);
+        let unsorted = queues.unsorted(late);
+        let sorted = unsorted
+            .map(|(ticket, item)| (ticket, Some(item.0)))
+            .collect();
+        queues.sort(sorted);
+        let mut order = Vec::new();
+        while let Some((_, number)) = queues.pop(late) {
+            queues.evaluated(Class::Finish, true, MS * 20, late);
+            order.push(number);
+            if order.len() == 2 {
+                queues.push(Class::Finish, Lane::default(), (busy, 10), start);
+            }
+        }
+        assert!(order[..2].contains(&9), "{order:?}");
+        order.retain(|number| *number != 9);
+        assert_eq!(order, [0, 1, 2, 3, 4, 5, 6, 7, 8, 10]);
     }
 
     #[test]

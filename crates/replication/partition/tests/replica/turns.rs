@@ -8,8 +8,8 @@ use skep_bpmn::builder::ProcessBuilder;
 use skep_bpmn::shapes::large;
 use skep_partition::limits::BATCHES_IN_FLIGHT_MAX;
 use skep_protocol::{
-    Command, Key, LogEntry, MessageIntent, ProcessInstanceCreationIntent, RecordValue, TimerIntent,
-    values,
+    Command, Key, LogEntry, MessageIntent, ProcessInstanceCreationIntent, RecordType, RecordValue,
+    TimerIntent, values,
 };
 
 /// Starts an instance that runs through a loop without end.
@@ -75,6 +75,70 @@ fn clients_are_answered_despite_an_endless_loop() {
             assert!(place.answer(request).unwrap().is_ok());
         }
     }
+}
+
+/// A leader with process `p`, whose script adds the numbers up to `size`.
+fn with_long_expressions(log: &[Bytes]) -> Place {
+    let mut place = Place::new(log);
+    place.replica.go_by_clock();
+    place.lead();
+    if log.is_empty() {
+        let script =
+            r#"<zeebe:script expression="=sum(for i in 1..size return i)" resultVariable="sum"/>"#;
+        let process = ProcessBuilder::new("p")
+            .start()
+            .element("scriptTask", "step", "");
+        place.deploy(&process.extension(script).end().xml());
+    }
+    place
+}
+
+/// The values of `sum`, the messages and the incidents, once there are so many.
+fn results(place: &mut Place, count: usize) -> Vec<String> {
+    let (mut found, mut read) = (Vec::new(), 0);
+    while found.len() < count {
+        place.settle();
+        for entry in &place.log[std::mem::replace(&mut read, place.log.len())..] {
+            let LogEntry::Batch(batch) = LogEntry::decode(entry).unwrap() else {
+                continue;
+            };
+            let events = batch
+                .records
+                .into_iter()
+                .filter(|it| it.record_type == RecordType::Event);
+            found.extend(events.filter_map(|record| match record.value {
+                RecordValue::Variable(it) if it.name == "sum" => Some(it.value.to_string()),
+                RecordValue::Incident(it) => Some(it.error_message.to_string()),
+                _ if record.intent == MessageIntent::Published.into() => Some("message".to_owned()),
+                _ => None,
+            }));
+        }
+        std::thread::yield_now();
+    }
+    found
+}
+
+#[test]
+fn nobody_waits_for_long_expressions_and_their_results_are_the_same() {
+    let mut place = with_long_expressions(&[]);
+    for size in [400_000, 400_001, 3_000_000, 3] {
+        place.submit(Place::creation(&format!(r#"{{"size":{size}}}"#)));
+    }
+    place.submit(publication());
+    let found = results(&mut place, 5);
+    assert_eq!(found[..4], ["6", "message", "80000200000", "80000600001"]);
+    assert!(found[4].contains("more than 4000000 steps"), "{found:?}");
+}
+
+#[test]
+fn new_leader_evaluates_a_deferred_expression() {
+    let mut place = with_long_expressions(&[]);
+    let creation = place.submit(Place::creation(r#"{"size":400000}"#));
+    let proposed = place.run();
+    place.commit_all(proposed);
+    assert!(place.answer(creation).unwrap().is_ok());
+    let mut next = with_long_expressions(&place.log);
+    assert_eq!(results(&mut next, 1), ["80000200000"]);
 }
 
 /// Size of the very large inputs: how much the partition processes at once does not depend on it.

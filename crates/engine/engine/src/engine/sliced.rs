@@ -1,0 +1,99 @@
+//! Keeps long expressions off the partition's thread (docs/internals/commands.md).
+//!
+//! An evaluation ends before a follow-up command with such an expression, which so becomes a
+//! continuation. That continuation then gives its expression to the caller, and has no effect until
+//! it is evaluated again with the result.
+
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::Arc;
+
+use skep_feel::{Deferred, Finished};
+use skep_protocol::RecordValue;
+use skep_state::Txn;
+
+use super::{Engine, Input, Watched, run};
+use crate::banned::Banned;
+use crate::context::Resumed;
+use crate::limits::{DEFERRALS_MAX, EXPRESSION_SLICE_STEPS, FOLLOW_UPS_MAX};
+use crate::processing::Result;
+use crate::remembered::Remembered;
+use crate::subject::Watch;
+use crate::{Context, Outcome};
+
+/// A long expression of a continuation.
+#[derive(Debug)]
+pub struct LongExpression {
+    deferred: Box<Deferred>,
+    before: Resumed,
+}
+
+impl LongExpression {
+    /// Evaluates it, on any thread. The continuation goes on with the result.
+    pub fn run(self) -> Resumed {
+        let (finished, mut resumed): (Finished, _) = (self.deferred.run(), self.before);
+        resumed.finished.push(Arc::new(finished));
+        resumed
+    }
+}
+
+impl Engine {
+    /// Like [`Engine::process_watched`], unless a continuation has a long expression. The transaction
+    /// is then empty.
+    ///
+    /// # Errors
+    /// If the state cannot be read. The caller must drop the transaction and stop the replica.
+    pub fn process_sliced(
+        &mut self,
+        input: &Input,
+        txn: &mut dyn Txn,
+        context: &Context,
+        watch: &mut dyn Watch,
+        resumed: Option<&Resumed>,
+    ) -> Result<std::result::Result<Outcome, LongExpression>> {
+        // Later steps must not get the time and the seed of a resumed one.
+        let mut follow_ups = resumed.map_or(FOLLOW_UPS_MAX, |_| 0);
+        loop {
+            self.subject = None;
+            let buffers = std::mem::take(&mut self.buffers);
+            let (mut p, subject) = self.begin(txn, context);
+            p.reuse(buffers);
+            (p.follow_ups_left, p.resumed) = (follow_ups, resumed.cloned());
+            if resumed.is_none_or(|it| it.finished.len() < DEFERRALS_MAX) {
+                p.slice = EXPRESSION_SLICE_STEPS;
+            }
+            let watched = &mut Watched { watch, subject };
+            let deferred = match catch_unwind(AssertUnwindSafe(|| run(&mut p, input, watched))) {
+                Ok(result) => {
+                    result?;
+                    let (outcome, buffers) = p.finish_with_buffers();
+                    self.buffers = buffers;
+                    return Ok(Ok(outcome));
+                }
+                Err(panic) => panic
+                    .downcast()
+                    .unwrap_or_else(|other| resume_unwind(other)),
+            };
+            let begun = follow_ups - p.follow_ups_left;
+            txn.revert();
+            self.forget_effects_of(input);
+            let Some(before) = begun.checked_sub(1) else {
+                let before = resumed.cloned().unwrap_or_else(|| Resumed::of(context));
+                return Ok(Err(LongExpression { deferred, before }));
+            };
+            follow_ups = before;
+        }
+    }
+
+    /// Keeps the compiled definitions if it can, since a result is valid only for its own.
+    fn forget_effects_of(&mut self, input: &Input) {
+        let adds_definitions = match input.command().map(|command| &command.value) {
+            Some(RecordValue::ProcessInstanceCreation(creation)) => !creation.past.is_empty(),
+            Some(RecordValue::Deployment(_)) => true,
+            _ => false,
+        };
+        if adds_definitions {
+            self.definitions.clear();
+        }
+        (self.banned, self.remembered) = (Banned::default(), Remembered::default());
+    }
+}
