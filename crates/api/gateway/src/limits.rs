@@ -187,6 +187,17 @@ pub const UNCOVERED_GRACE: Duration = Duration::from_millis(25);
 /// so jobs are rarely returned, and a broker that hangs delays the client no longer.
 pub const WITHDRAWAL_GRACE: Duration = Duration::from_millis(100);
 
+/// A poll's open waits are kept for the next one for one to two of these periods. A job that they
+/// get meanwhile is delayed by that much if its worker does not come.
+pub const KEPT_PERIOD: Duration = Duration::from_millis(20);
+
+/// How often in a row a worker must have polled again within that time, so that jobs are rarely
+/// returned.
+pub const KEPT_STREAK_MIN: u32 = 16;
+
+/// The least timeout of jobs for which that delay does not matter, in milliseconds.
+pub const KEPT_JOB_TIMEOUT_MS_MIN: i64 = 5_000;
+
 /// Activations of a job stream that wait at each broker: one for each batch that a partition may
 /// have in flight.
 pub const STREAM_WAITS_PER_BROKER: usize = 2;

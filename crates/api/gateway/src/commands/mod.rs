@@ -67,6 +67,7 @@ pub struct Gateway {
     /// The same for the next request for jobs.
     pub polls: RoundRobin,
     pub coverage: Arc<Coverage>,
+    pub kept_waits: Arc<polls::Kept>,
     pub streams: Arc<JobStreams>,
     pub scopes: JobScopes,
     /// The last status that a broker reported, with its time.
@@ -133,6 +134,8 @@ impl Gateway {
         let mut news = JoinSet::new();
         let coverage = Arc::<Coverage>::default();
         news.spawn(Arc::clone(&coverage).follow(Arc::clone(&brokers), brokers.jobs_available()));
+        let kept_waits = Arc::<polls::Kept>::default();
+        news.spawn(Arc::clone(&kept_waits).expire());
         let own = || DirectoryFeed::new(Arc::clone(&brokers), Default::default());
         let directory = config.directory.clone().unwrap_or_else(own);
         let gateway = Gateway {
@@ -143,6 +146,7 @@ impl Gateway {
             creations: RoundRobin::default(),
             polls: RoundRobin::default(),
             coverage,
+            kept_waits,
             streams,
             standby_status: tokio::sync::Mutex::default(),
             scopes: JobScopes::default(),

@@ -3,6 +3,7 @@
 
 mod at_brokers;
 mod deliveries;
+mod kept;
 
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,6 +20,7 @@ use tracing::{debug, warn};
 
 pub use self::deliveries::Deliveries;
 use self::deliveries::{Message, send};
+pub use self::kept::Kept;
 use super::activation::Activated;
 use super::{Gateway, NotActivated, activate_on, check_name, jobs};
 use crate::access::Caller;

@@ -77,6 +77,12 @@ impl Waits {
         self.0.iter().filter(|wait| wait.node == node).count()
     }
 
+    /// Whether they are all at these brokers, and leave one of so many jobs for each other one.
+    pub fn fit(&self, nodes: &[NodeId], jobs: usize) -> bool {
+        self.0.iter().all(|wait| nodes.contains(&wait.node))
+            && self.reserved() + nodes.len() <= jobs + self.0.len()
+    }
+
     /// Withdraws the waits at the brokers that are not `kept`. They are still answered.
     pub fn withdraw_except(&mut self, kept: &[NodeId]) {
         for wait in self.0.iter_mut().filter(|wait| !kept.contains(&wait.node)) {

@@ -97,7 +97,7 @@ impl Scene {
     fn poll(&self, max_jobs_to_activate: i32) -> JoinHandle<usize> {
         let request = ActivateJobsRequest {
             r#type: "pay".to_owned(),
-            timeout: 1_000,
+            timeout: 60_000,
             max_jobs_to_activate,
             request_timeout: 600_000,
             ..Default::default()
@@ -140,6 +140,53 @@ async fn lone_poll_is_split_and_gets_the_jobs_of_all_brokers() {
         (partition.0, wanted(&rest).unwrap().max_jobs_to_activate),
         (2, 5)
     );
+}
+
+/// Polls until a poll ends while its waits at two brokers are open, and returns those.
+async fn kept(scene: &mut Scene) -> [Held; 2] {
+    loop {
+        let mut poll = scene.poll(10);
+        let [a, mut b, c] = scene.held().await;
+        a.answer(1, &[]);
+        tokio::select! {
+            biased;
+            _ = &mut b.withdrawal => {}
+            jobs = &mut poll => {
+                assert_eq!(jobs.unwrap(), 1);
+                return [b, c];
+            }
+        }
+        b.answer(0, &[]);
+        c.answer_once_withdrawn(0).await;
+        assert_eq!(poll.await.unwrap(), 1);
+    }
+}
+
+#[tokio::test]
+async fn job_of_a_kept_wait_is_returned_if_the_worker_does_not_come() {
+    let mut scene = Scene::new().await;
+    let [b, c] = kept(&mut scene).await;
+    b.answer(1, &[]);
+    c.answer_once_withdrawn(0).await;
+    let returned = scene.brokers.until_seen(JobIntent::Fail, 1).await;
+    assert_eq!(returned[0].key.0, key(2, 1));
+}
+
+#[tokio::test]
+async fn next_poll_takes_over_the_kept_waits_and_their_share_of_the_jobs() {
+    loop {
+        let mut scene = Scene::new().await;
+        let [b, _c] = kept(&mut scene).await;
+        let poll = scene.poll(8);
+        let [renewed] = scene.held().await;
+        // On a busy machine, the poll may come too late.
+        if renewed.wait.wanted.max_jobs_to_activate == 2 {
+            b.answer(3, &[]);
+            assert_eq!((renewed.node, poll.await.unwrap()), (1, 3));
+            assert!(scene.held.is_empty() && scene.brokers.seen().is_empty());
+            return;
+        }
+    }
 }
 
 #[tokio::test]

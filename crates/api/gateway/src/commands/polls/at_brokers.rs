@@ -3,17 +3,21 @@
 //! **Invariant**: the jobs that a poll has delivered and those that its waits may still bring never
 //! exceed the number that the client wants.
 
+use futures::FutureExt;
 use skep_dispatch::Leader;
 use skep_protocol::node_message::JobWait;
 use skep_protocol::values::JobBatch;
 use skep_protocol::{NodeId, PartitionId};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
+use super::kept::{Left, WorkerKey};
 use super::{Broken, ClientJob, Found, Poll};
 use crate::commands::waits::{Waited, Waits};
 use crate::coverage::Placement;
 use crate::failure::Failure;
-use crate::limits::{SKIPPED_PROBE_DELAY, WITHDRAWAL_GRACE};
+use crate::limits::{
+    KEPT_JOB_TIMEOUT_MS_MIN, KEPT_STREAK_MIN, SKIPPED_PROBE_DELAY, WITHDRAWAL_GRACE,
+};
 
 /// What the waits of one placement have brought.
 #[derive(Default)]
@@ -39,6 +43,10 @@ impl<J: ClientJob> Poll<J> {
         };
         let (mut has_failed, mut probe_at) = (false, Instant::now() + probe_after);
         let mut turn = gateway.polls.next();
+        let mut left = match gateway.brokers.topology().leader_nodes().len() {
+            0 | 1 => Left::default(),
+            _ => gateway.kept_waits.take(&self.worker_key(), &self.wanted),
+        };
         loop {
             let can_wait = !has_failed && gateway.brokers.job_waits().is_some();
             let nodes_max = if can_wait { jobs } else { 0 };
@@ -46,13 +54,19 @@ impl<J: ClientJob> Poll<J> {
                 gateway
                     .coverage
                     .place(&self.line, &*gateway.brokers, nodes_max, turn);
-            if placement.is_partial || Instant::now() >= probe_at {
+            let must_ask = placement.is_partial || Instant::now() >= probe_at;
+            if must_ask || !left.waits.fit(&placement.nodes, jobs) {
+                left = Left::default();
+            }
+            if must_ask {
                 if Box::pin(self.pass(turn)).await? != Found::Nothing {
                     return Ok(());
                 }
                 (placement.is_partial, probe_at) = (false, Instant::now() + probe_timeout);
             }
-            let round = self.round(placement, until.min(probe_at)).await?;
+            let round = self
+                .round(placement, std::mem::take(&mut left), until.min(probe_at))
+                .await?;
             if round.delivered > 0 {
                 return self.collect_more(round).await;
             }
@@ -70,14 +84,29 @@ impl<J: ClientJob> Poll<J> {
         self.gateway.coverage.reinforce(&self.line, node, polls);
     }
 
-    /// Waits for the first answer, withdraws the other waits, and delivers the jobs of all.
-    async fn round(&self, mut placement: Placement<'_>, until: Instant) -> Result<Round, Broken> {
-        let mut waits = Waits::default();
-        let (jobs, nodes) = (
-            self.wanted.max_jobs_to_activate,
-            placement.nodes.len() as i32,
+    fn worker_key(&self) -> WorkerKey {
+        let caller = self.worker.caller_id().map(str::to_owned);
+        (self.line.clone(), self.wanted.worker.clone(), caller)
+    }
+
+    /// Waits at the brokers that the last poll has left no wait at, and delivers what the first
+    /// answer brings.
+    async fn round(
+        &self,
+        mut placement: Placement<'_>,
+        left: Left,
+        until: Instant,
+    ) -> Result<Round, Broken> {
+        let Left { mut waits, streak } = left;
+        let open = Vec::from_iter(
+            placement
+                .nodes
+                .iter()
+                .filter(|node| waits.count_at(**node) == 0),
         );
-        for (node, place) in placement.nodes.iter().zip(0..) {
+        let jobs = self.wanted.max_jobs_to_activate - waits.reserved() as i32;
+        let nodes = open.len() as i32;
+        for (node, place) in open.into_iter().zip(0..) {
             let wanted = JobBatch {
                 max_jobs_to_activate: jobs / nodes + i32::from(place < jobs % nodes),
                 ..self.wanted.clone()
@@ -103,17 +132,34 @@ impl<J: ClientJob> Poll<J> {
             // An error means that the gateway is gone, which is a stop as well.
             _ = stopped.wait_for(|stopped| *stopped) => return Err(Broken::Failed(Failure::Stopping)),
         };
+        let is_spread = placement.nodes.len() > 1;
         drop(placement);
-        self.settle(waits, first).await
+        let may_keep = streak >= KEPT_STREAK_MIN && self.wanted.timeout >= KEPT_JOB_TIMEOUT_MS_MIN;
+        if !may_keep {
+            waits.withdraw_except(&[]);
+        }
+        let (mut round, mut next) = (Round::default(), first);
+        while let Some(waited) = next {
+            self.take(waited, &mut round).await?;
+            // The message may be full.
+            let has_room = round.delivered < self.wanted.max_jobs_to_activate;
+            next = (may_keep && has_room)
+                .then(|| waits.next().now_or_never())
+                .flatten();
+        }
+        if !may_keep || round.delivered == 0 || round.has_failed || !round.more.is_empty() {
+            self.settle(std::mem::take(&mut waits), &mut round).await?;
+        }
+        if is_spread && round.delivered > 0 {
+            let (kept, left) = (&self.gateway.kept_waits, Left { waits, streak });
+            kept.put(self.worker_key(), &self.wanted, left);
+        }
+        Ok(round)
     }
 
-    /// Withdraws the waits, and delivers their jobs after those of the `first` answer.
-    async fn settle(&self, mut waits: Waits, first: Option<Waited>) -> Result<Round, Broken> {
+    /// Withdraws the waits, and delivers their jobs.
+    async fn settle(&self, mut waits: Waits, round: &mut Round) -> Result<(), Broken> {
         waits.withdraw_except(&[]);
-        let mut round = Round::default();
-        if let Some(waited) = first {
-            self.take(waited, &mut round).await?;
-        }
         let mut until = Instant::now() + self.gateway.config.request_timeout;
         while waits.reserved() > 0 {
             if round.delivered > 0 {
@@ -123,9 +169,9 @@ impl<J: ClientJob> Poll<J> {
             let Ok(waited) = timeout_at(until, waits.next()).await else {
                 break;
             };
-            self.take(waited, &mut round).await?;
+            self.take(waited, round).await?;
         }
-        Ok(round)
+        Ok(())
     }
 
     async fn take(&self, waited: Waited, round: &mut Round) -> Result<(), Broken> {
