@@ -90,7 +90,8 @@ async fn serve(served: Served, server: Server, request: Request) -> Response {
         let until = begun + config.request_timeout;
         let body = asked::read(body, config.max_message_size, until, Some(&mut memory)).await?;
         let JsonText(body) = JsonText::read(&head.headers, body)?;
-        Ok::<_, Problem>(answer(&served, server, &head, &body).await)
+        let response = answer(&served, server, &head, &body).await;
+        skep_gateway::rest::unsent::count(&config.capacity.memory, response, false).await
     };
     let mut response = answered
         .await

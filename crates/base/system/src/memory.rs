@@ -15,7 +15,7 @@ const COMMAND_BYTES_MAX: usize = 256 << 20;
 /// A request exists about this often at once: as received, decoded, and as writes or records.
 const COPIES: usize = 3;
 /// Size from which a reservation is worth a look at the resident memory.
-const LARGE_BYTES: usize = 64 << 10;
+pub const LARGE_BYTES: usize = 64 << 10;
 
 /// The bytes that a node may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,6 +81,7 @@ impl Budget {
             limit,
             resident_max: self.0 / 4 * 3,
             used: AtomicUsize::new(0),
+            unsent: AtomicUsize::new(0),
             refusals: AtomicU64::new(0),
         })
     }
@@ -99,6 +100,8 @@ pub struct Pool {
     limit: usize,
     resident_max: u64,
     used: AtomicUsize,
+    /// Responses. They keep out new work, and not what finishes it, since their clients may stall.
+    unsent: AtomicUsize,
     refusals: AtomicU64,
 }
 
@@ -117,6 +120,24 @@ pub struct Reserved(pub Vec<u8>, pub Vec<Reservation>);
 impl AsRef<[u8]> for Reserved {
     fn as_ref(&self) -> &[u8] {
         &self.0
+    }
+}
+
+/// A response that counts against the budget until its connection has written and dropped it.
+#[derive(Debug)]
+pub struct Unsent<B: AsRef<[u8]>>(B, Arc<Pool>);
+
+impl<B: AsRef<[u8]>> AsRef<[u8]> for Unsent<B> {
+    fn as_ref(&self) -> &[u8] {
+        self.0.as_ref()
+    }
+}
+
+impl<B: AsRef<[u8]>> Drop for Unsent<B> {
+    fn drop(&mut self) {
+        self.1
+            .unsent
+            .fetch_sub(self.0.as_ref().len(), Ordering::Relaxed);
     }
 }
 
@@ -160,9 +181,27 @@ impl Pool {
         reservation.grow(bytes).map(|()| reservation)
     }
 
+    /// Counts a response, whether there is room or not: its command may have been executed.
+    pub fn count_unsent<B: AsRef<[u8]>>(self: &Arc<Pool>, response: B) -> Unsent<B> {
+        self.unsent
+            .fetch_add(response.as_ref().len(), Ordering::Relaxed);
+        Unsent(response, Arc::clone(self))
+    }
+
+    /// Checks that there is room for the response to a read. These get half of the pool, but one
+    /// alone may be larger.
+    pub fn admit_read(&self, bytes: usize) -> Result<(), Exhausted> {
+        let others = self.unsent.load(Ordering::Relaxed);
+        if others > self.limit / 16 && others + bytes > self.limit / 2 {
+            self.refusals.fetch_add(1, Ordering::Relaxed);
+            return Err(Exhausted);
+        }
+        Ok(())
+    }
+
     /// Reserved bytes.
     pub fn used(&self) -> usize {
-        self.used.load(Ordering::Relaxed)
+        self.used.load(Ordering::Relaxed) + self.unsent.load(Ordering::Relaxed)
     }
 
     /// How many requests found no room.
@@ -172,6 +211,11 @@ impl Pool {
 }
 
 impl Reservation {
+    /// Its pool.
+    pub const fn pool(&self) -> &Arc<Pool> {
+        &self.pool
+    }
+
     /// Adds room for more bytes of the request.
     pub fn grow(&mut self, bytes: usize) -> Result<(), Exhausted> {
         let (pool, before) = (&*self.pool, self.bytes);
@@ -190,7 +234,12 @@ impl Reservation {
                 && others > pool.limit / 16
                 && process::resident_bytes().is_some_and(|bytes| bytes > pool.resident_max)
         };
-        if others + self.bytes > limit || is_over_budget() {
+        let unsent = if self.is_urgent {
+            0
+        } else {
+            pool.unsent.load(Ordering::Relaxed)
+        };
+        if others + unsent + self.bytes > limit || is_over_budget() {
             pool.refusals.fetch_add(1, Ordering::Relaxed);
             return Err(Exhausted);
         }
@@ -207,6 +256,17 @@ impl Drop for Reservation {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn unsent_responses_keep_out_new_work_only() {
+        let pool = Budget(BUDGET_BYTES_MIN).client_pool();
+        let unsent = pool.count_unsent(vec![0; 40 << 20]);
+        let admits =
+            || [false, true].map(|is_urgent| pool.reservation(is_urgent).grow(100).is_ok());
+        assert_eq!(admits(), [false, true]);
+        drop(unsent);
+        assert_eq!(admits(), [true, true]);
+    }
 
     #[test]
     fn large_requests_leave_room_for_small_and_urgent_ones() {

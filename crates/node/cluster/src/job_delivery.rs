@@ -12,7 +12,7 @@ use skep_dispatch::{BrokerError, Brokers, Undelivered};
 use skep_protocol::node_message::{JobsFound, NodeAnswer, NodeRefusal};
 use skep_protocol::values::{ActivatedJob, JobBatch};
 use skep_protocol::{Command, FeatureLevel, Key, NodeId, PartitionId, RecordValue};
-use skep_system::memory::Reserved;
+use skep_system::memory::{LARGE_BYTES, Reserved};
 use tokio::time::sleep;
 use tracing::warn;
 
@@ -85,7 +85,10 @@ pub(crate) fn encode_within_budget(local: &Arc<LocalPartitions>, answer: NodeAns
         ..
     })) = answer
     else {
-        return encoded.into();
+        return match encoded.len() < LARGE_BYTES {
+            true => encoded.into(),
+            false => Bytes::from_owner(local.capacity.memory.count_unsent(encoded)),
+        };
     };
     match local.capacity.memory.for_answer(encoded.len()) {
         Ok(None) => encoded.into(),

@@ -13,7 +13,7 @@ use h2::{Reason, RecvStream, SendStream};
 use http::header::CONTENT_TYPE;
 use http::{Extensions, HeaderMap, HeaderValue, Uri};
 use prost::Message;
-use skep_system::memory::Reservation;
+use skep_system::memory::{LARGE_BYTES, Reservation};
 use tokio::time::{Instant, timeout, timeout_at};
 use tonic::metadata::MetadataMap;
 use tonic::{Code, Request, Response, Status};
@@ -103,8 +103,12 @@ impl<'a> Call<'a> {
             self.count(Code::Ok);
             let mut body = Vec::new();
             message::encode(&answer, &mut body);
+            let body = match self.memory.as_ref().filter(|_| body.len() >= LARGE_BYTES) {
+                Some(memory) => Bytes::from_owner(memory.pool().count_unsent(body)),
+                None => body.into(),
+            };
             let mut stream = self.send_headers(metadata)?;
-            stream.send_data(body.into(), false)?;
+            stream.send_data(body, false)?;
             stream.send_trailers(trailers(Ok(())))
         })
     }

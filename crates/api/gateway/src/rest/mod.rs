@@ -22,6 +22,7 @@ pub mod routes;
 pub mod search;
 pub mod shape;
 mod standard_fields;
+pub mod unsent;
 pub mod user_tasks;
 
 pub use asked::{kind as media_type, read as read_body};
@@ -283,7 +284,9 @@ async fn serve(
         };
         let incomplete = Arc::clone(&asked.incomplete);
         let marked = incomplete.mark(handler(asked, body, stream).await);
-        standard_fields::limit(fields, marked.await?).await
+        let response = standard_fields::limit(fields, marked.await?).await?;
+        let is_read = head.method.is_safe() || uri.path().ends_with("/search");
+        unsent::count(&config.capacity.memory, response, is_read).await
     };
     let mut response = answered
         .await
