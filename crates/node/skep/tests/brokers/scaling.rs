@@ -231,6 +231,7 @@ fn a_forced_removal_continues_and_the_removed_do_no_harm() {
     assert!(code == 6 && text.contains("is running"), "{text}");
     let earlier = load.end();
     cluster.rebalance(0);
+    cluster.await_equal_logs();
     brokers.drain(1..).for_each(|broker| broker.kill());
     await_status(first, |it| {
         it.count("Broker 1 ") + it.count("Broker 2 ") < 4 && it.leader(2).is_none()

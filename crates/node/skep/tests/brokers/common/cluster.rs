@@ -107,6 +107,25 @@ impl Cluster {
         }
     }
 
+    /// Waits until all brokers have equally long logs. An acknowledgement needs only a quorum.
+    pub fn await_equal_logs(&self) {
+        let ends = |place: &Place| {
+            let (_, metrics) = place.ask("GET", "/metrics", "");
+            let is_end = |line: &&str| line.starts_with("atomix_partition_raft_append_index");
+            let ends = metrics.lines().filter(is_end).map(str::to_owned);
+            ends.collect::<std::collections::BTreeSet<_>>()
+        };
+        let end = Instant::now() + TIMEOUT;
+        loop {
+            let all = Vec::from_iter(self.places.iter().map(ends));
+            if all.iter().all(|one| !one.is_empty() && *one == all[0]) {
+                return;
+            }
+            assert!(Instant::now() < end, "{all:?}");
+            std::thread::sleep(PAUSE);
+        }
+    }
+
     /// Polls a broker's gateway until the topology meets the condition.
     #[track_caller]
     pub fn await_topology(&self, node: usize, wanted: impl Fn(&Topology) -> bool) -> Topology {
