@@ -85,11 +85,14 @@ fn check(cluster: &Cluster, rest: u16, waiters: usize, mut next_job: impl FnMut(
     };
     // The first poll has to ask each partition.
     let instances = PARTITIONS as usize;
-    let [commits, commands] = run(instances);
-    assert_eq!(
-        run(instances),
-        [commits + 2 * instances, commands + 3 * instances]
-    );
+    let mut before = run(instances);
+    // A stream checks its jobs once a second, which may fall into a round.
+    let mut rounds = (0..5).map(|_| {
+        let [commits, commands] = std::mem::replace(&mut before, run(instances));
+        assert_eq!(before[0] - commits, 2 * instances);
+        before[1] - commands
+    });
+    assert!(rounds.any(|commands| commands == 3 * instances));
 }
 
 fn deploy(front: &Place) {
