@@ -295,9 +295,7 @@ async fn serve(
         console.complete(visit, &mut response);
     }
     leave_inactive_site(&served.gateway, &mut response);
-    config
-        .calls
-        .end_request(served.routes, place, response.status(), begun.elapsed());
+    (config.calls).end_request(served.routes, place, response.status(), begun.elapsed());
     response
 }
 
