@@ -85,14 +85,18 @@ fn check(cluster: &Cluster, rest: u16, waiters: usize, mut next_job: impl FnMut(
     };
     // The first poll has to ask each partition.
     let instances = PARTITIONS as usize;
-    let mut before = run(instances);
-    // A stream checks its jobs once a second, which may fall into a round.
-    let mut rounds = (0..5).map(|_| {
-        let [commits, commands] = std::mem::replace(&mut before, run(instances));
-        assert_eq!(before[0] - commits, 2 * instances);
-        before[1] - commands
-    });
-    assert!(rounds.any(|commands| commands == 3 * instances));
+    let (mut before, end) = (run(instances), Instant::now() + TIMEOUT);
+    // A stream also checks its jobs once a second, so an instance may have to be repeated.
+    for _ in 0..instances {
+        loop {
+            let [commits, commands] = std::mem::replace(&mut before, run(1));
+            assert_eq!(before[0] - commits, 2);
+            if before[1] - commands == 3 {
+                break;
+            }
+            assert!(Instant::now() < end, "{} commands", before[1] - commands);
+        }
+    }
 }
 
 fn deploy(front: &Place) {
