@@ -71,7 +71,6 @@ pub struct Peers {
     transfers: OnceLock<Arc<Transfers>>,
     /// For sending the log to replicas that catch up.
     turns: Turns,
-    ticks: skep_raft::Ticks,
     is_short_of_cpu: AtomicBool,
     /// Only set on a broker. It owns this, hence the weak reference.
     pub(crate) membership: OnceLock<Weak<dyn Reporter>>,

@@ -7,17 +7,16 @@
 use std::time::Duration;
 
 use crate::log_store::LogStore;
-use crate::ticks::Ticks;
 use crate::types::{LogId, Vote, term_of};
 
 /// How far the durable commit mark may lag. The replica's store lags by many seconds.
 const MARK_DELAY: Duration = Duration::from_millis(250);
 
-/// Makes the commit mark durable, until the log fails. The groups of a node share the sync.
-pub(crate) async fn save_commit_marks(store: LogStore, ticks: Ticks) {
+/// Makes the commit mark durable, until the log fails.
+pub(crate) async fn save_commit_marks(store: LogStore) {
     loop {
         store.marked().await;
-        tokio::time::sleep_until(ticks.end_of(MARK_DELAY)).await;
+        tokio::time::sleep(MARK_DELAY).await;
         if store.settle().await.is_err() {
             return;
         }

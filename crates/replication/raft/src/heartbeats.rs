@@ -7,8 +7,6 @@
 //! **Invariant**: a heartbeat counts only if the follower has accepted this leader's vote in a request
 //! of the last few intervals. It says nothing about entries, so commits do not depend on it.
 
-use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -19,31 +17,9 @@ use tokio::time::{Instant, timeout_at};
 use crate::network::{CallError, Peer, call_error};
 use crate::peers::PeerError;
 use crate::rpc::{Append, Appended};
-use crate::types::Vote;
 
 /// Intervals for which an accepted request stands in for later heartbeats.
 const VALID_INTERVALS: u32 = 4;
-
-/// For each follower, when the latest entries were sent that it has accepted, and with which vote.
-/// A busy group sends no heartbeats.
-#[derive(Default)]
-pub(crate) struct Accepted(Mutex<BTreeMap<u64, (Vote, Instant)>>);
-
-impl Accepted {
-    fn followers(&self) -> MutexGuard<'_, BTreeMap<u64, (Vote, Instant)>> {
-        // No code that can panic runs under the lock.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub fn note(&self, follower: u64, leader: Vote, sent: Instant) {
-        self.followers().insert(follower, (leader, sent));
-    }
-
-    pub fn at(&self, follower: u64, leader: Vote) -> Option<Instant> {
-        let (vote, sent) = *self.followers().get(&follower)?;
-        (vote == leader).then_some(sent)
-    }
-}
 
 /// The open requests to one follower.
 #[derive(Default)]
@@ -87,7 +63,7 @@ impl Heartbeats {
         let (survey, sent) = (peer.follows(heartbeat.vote), Instant::now());
         self.open
             .push(survey.map(move |answer| (sent, answer)).boxed());
-        match self.accepted.max(peer.accepted(heartbeat.vote)) {
+        match self.accepted {
             Some(sent) if now - sent <= interval * VALID_INTERVALS => Ok(Appended::Success),
             _ => Err(call_error(&PeerError::NoAnswer)),
         }

@@ -27,7 +27,6 @@
 //! the decision which nodes should be members.
 
 mod backlog;
-mod bulk;
 mod catch_up;
 mod codec;
 mod compaction;
@@ -66,7 +65,6 @@ mod subscription;
 mod survey;
 #[cfg(feature = "testkit")]
 pub mod testkit;
-mod ticks;
 mod timing;
 mod types;
 mod voting_rights;
@@ -83,4 +81,3 @@ pub use reader::LogReader;
 pub use reconfiguration::{Members, Reconfiguration, is_early_vote_planted};
 pub use stats::{RaftStats, SentTo};
 pub use subscription::{Retention, Subscribers, Subscription};
-pub use ticks::Ticks;

@@ -16,10 +16,9 @@ use openraft::raft::{
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
 use tokio::time::Instant;
 
-use crate::bulk::{Bulk, Ranking};
 use crate::compaction::Kept;
 use crate::content::Fetched;
-use crate::heartbeats::{Accepted, Heartbeats};
+use crate::heartbeats::Heartbeats;
 use crate::limits::PATIENCE;
 use crate::log_store::LogStore;
 use crate::memberships::is_changed;
@@ -28,7 +27,6 @@ use crate::piggyback::Piggybacking;
 use crate::pipeline::{Pipeline, answer_of};
 use crate::rpc::{self, Append, Appended, AskVote, Offered, RpcError, Taken, Voted};
 use crate::stats::RaftStats;
-use crate::ticks::Ticks;
 use crate::types::{Snapshot, TypeConfig, Vote, log_id};
 
 /// How long a member that fetches a snapshot may be silent: enough to reconnect, but not for a
@@ -51,9 +49,6 @@ pub(crate) struct Network {
     /// Timeout for the answer to entries, including their sync.
     pub time_limit: Duration,
     pub store: LogStore,
-    pub ticks: Ticks,
-    pub ranking: Arc<Ranking>,
-    pub accepted: Arc<Accepted>,
 }
 
 impl Network {
@@ -122,22 +117,15 @@ impl Peer {
         if entries > 0 {
             stats.sends(target, entries, request.len());
         }
-        let (accepted, vote) = (Arc::clone(&self.network.accepted), append.vote);
         let begun = Instant::now();
         let answer = self.call(request, self.network.time_limit);
         answer.map(move |answer| {
             let appended = rpc::decode_appended(answer?).map_err(|error| unreadable(&error))?;
             if entries > 0 && appended == Appended::Success {
                 stats.answered(target, begun.elapsed());
-                accepted.note(target, vote, begun);
             }
             Ok(appended)
         })
-    }
-
-    /// When the latest entries were sent that the member has accepted from a leader.
-    pub fn accepted(&self, leader: Vote) -> Option<Instant> {
-        self.network.accepted.at(self.target, leader)
     }
 
     /// Asks whether the member has voted for a leader, or follows it.
@@ -277,11 +265,8 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             }));
             return Box::pin(futures::future::ready(Ok(answers)));
         }
-        let (network, membership) = (&peer.network, peer.network.store.membership());
-        let rank = Arc::new(network.ranking.join(peer.target, membership.membership()));
-        let input = Piggybacking::new(input, network.ticks.clone());
-        let input = Bulk::new(input, Arc::clone(&rank), network.ticks.clone());
-        let answers: BoxStream<'s, _> = Box::pin(Pipeline::new(peer, input, rank));
+        let input = Piggybacking::new(input);
+        let answers: BoxStream<'s, _> = Box::pin(Pipeline::new(peer, input));
         Box::pin(futures::future::ready(Ok(answers)))
     }
 

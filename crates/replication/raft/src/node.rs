@@ -197,9 +197,6 @@ impl RaftOptions {
             stats: Arc::clone(stats),
             time_limit: self.election_timeout * 2,
             store: store.clone(),
-            ticks: peers.ticks(),
-            ranking: Arc::default(),
-            accepted: Arc::default(),
         }
     }
 
@@ -363,7 +360,7 @@ impl RaftNode {
 
     /// The only voter elects itself immediately, and a forced one tries to.
     async fn begin(&mut self, options: RaftOptions, place: usize) -> Result<(), Fatal<TypeConfig>> {
-        let marking = divergence::save_commit_marks(self.store.clone(), self.handle.peers.ticks());
+        let marking = divergence::save_commit_marks(self.store.clone());
         if options.stands_at_once(&self.store) {
             let member = &self.handle;
             member.voting_rights.end_survey();

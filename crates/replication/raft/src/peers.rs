@@ -7,7 +7,6 @@ use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
 
 use crate::content::{FetchedContent, Offer};
-use crate::ticks::Ticks;
 
 /// Reaches the other members.
 pub trait RaftPeers: Send + Sync + 'static {
@@ -38,11 +37,6 @@ pub trait RaftPeers: Send + Sync + 'static {
     ) -> BoxFuture<'static, Result<Box<dyn FetchedContent>, String>> {
         let _ = (group, from, ticket);
         async { Err(NOT_MOVED.to_owned()) }.boxed()
-    }
-
-    /// The timer that the groups of this node share.
-    fn ticks(&self) -> Ticks {
-        Ticks::default()
     }
 
     /// Whether a member's silence may be this node's own fault: the node is short of CPU, and the

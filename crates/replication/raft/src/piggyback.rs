@@ -7,34 +7,31 @@
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
 use futures::stream::Fuse;
 use futures::{FutureExt, Stream, StreamExt};
+use tokio::time::{Instant, Sleep, sleep};
 
 use crate::rpc::Append;
-use crate::ticks::{Tick, Ticks};
 
-/// Whole ticks for which an announcement waits for entries.
-const HELD_TICKS: u32 = 1;
+/// How much later than the leader a follower may learn of a commit.
+const HOLD: Duration = Duration::from_millis(25);
 
 /// The requests for one member, without needless announcements.
 pub(crate) struct Piggybacking<S> {
     input: Fuse<S>,
-    held: Option<(Append, Tick)>,
-    ticks: Ticks,
+    held: Option<Append>,
+    timer: Pin<Box<Sleep>>,
 }
 
 impl<S: Stream> Piggybacking<S> {
-    pub fn new(input: S, ticks: Ticks) -> Self {
+    pub fn new(input: S) -> Self {
         Self {
             input: input.fuse(),
             held: None,
-            ticks,
+            timer: Box::pin(sleep(HOLD)),
         }
-    }
-
-    fn release(&mut self) -> Poll<Option<Append>> {
-        Poll::Ready(self.held.take().map(|(append, _)| append))
     }
 }
 
@@ -45,22 +42,20 @@ impl<S: Stream<Item = Append> + Unpin> Stream for Piggybacking<S> {
         loop {
             match self.input.poll_next_unpin(context) {
                 Poll::Ready(Some(append)) if append.entries.is_empty() => {
-                    let tick = self.held.take().map(|(_, tick)| tick);
-                    let tick = tick.unwrap_or_else(|| self.ticks.after(HELD_TICKS));
-                    self.held = Some((append, tick));
+                    if self.held.replace(append).is_none() {
+                        self.timer.as_mut().reset(Instant::now() + HOLD);
+                    }
                 }
                 // A probe ends its stream, and so does not wait.
-                Poll::Ready(None) => return self.release(),
+                Poll::Ready(None) => return Poll::Ready(self.held.take()),
                 Poll::Ready(entries) => {
                     self.held = None;
                     return Poll::Ready(entries);
                 }
+                Poll::Pending if self.held.is_none() => return Poll::Pending,
                 Poll::Pending => {
-                    let Some((_, tick)) = &mut self.held else {
-                        return Poll::Pending;
-                    };
-                    let _ = ready!(tick.poll_unpin(context));
-                    return self.release();
+                    ready!(self.timer.poll_unpin(context));
+                    return Poll::Ready(self.held.take());
                 }
             }
         }
@@ -69,17 +64,11 @@ impl<S: Stream<Item = Append> + Unpin> Stream for Piggybacking<S> {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use futures::stream;
     use openraft::EntryPayload;
-    use tokio::time::{Instant, sleep};
 
     use super::*;
-    use crate::ticks::TICK;
     use crate::types::{Entry, log_id, vote};
-
-    const HOLD: Duration = TICK.saturating_mul(HELD_TICKS + 1);
 
     fn append((commit, has_entry): (u64, bool)) -> Append {
         let entry = has_entry.then(|| Entry {
@@ -97,7 +86,7 @@ mod tests {
     /// The commit index and the delay of each request that is sent.
     async fn sent(input: impl Stream<Item = (u64, bool)> + Unpin) -> Vec<(u64, Duration)> {
         let begun = Instant::now();
-        Piggybacking::new(input.map(append), Ticks::default())
+        Piggybacking::new(input.map(append))
             .map(|sent| (sent.leader_commit.unwrap().index, begun.elapsed()))
             .take_until(sleep(HOLD * 10))
             .collect()

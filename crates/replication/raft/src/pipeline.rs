@@ -4,7 +4,6 @@
 //! answer; number and size of the requests in flight are limited.
 
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use futures::future::BoxFuture;
@@ -12,7 +11,6 @@ use futures::stream::FuturesOrdered;
 use futures::{FutureExt, Stream};
 use openraft::raft::{AppendError, AppendResult};
 
-use crate::bulk::Rank;
 use crate::network::{CallError, Peer, call_error};
 use crate::peers::PeerError;
 use crate::rpc::{Append, Appended};
@@ -36,7 +34,6 @@ struct Answered {
 pub(crate) struct Pipeline<'a, S> {
     peer: &'a Peer,
     input: S,
-    rank: Arc<Rank>,
     /// Whether no more requests will be sent.
     ended: bool,
     on_their_way: FuturesOrdered<BoxFuture<'static, Answered>>,
@@ -44,11 +41,10 @@ pub(crate) struct Pipeline<'a, S> {
 }
 
 impl<'a, S> Pipeline<'a, S> {
-    pub fn new(peer: &'a Peer, input: S, rank: Arc<Rank>) -> Self {
+    pub fn new(peer: &'a Peer, input: S) -> Self {
         Self {
             peer,
             input,
-            rank,
             ended: false,
             on_their_way: FuturesOrdered::new(),
             bytes: 0,
@@ -106,9 +102,7 @@ impl<S: Stream<Item = Append> + Unpin> Stream for Pipeline<'_, S> {
         match Pin::new(&mut self.on_their_way).poll_next(context) {
             Poll::Ready(Some(Answered { bytes, answer })) => {
                 self.bytes -= bytes;
-                if let Ok(Ok(last)) = &answer {
-                    self.rank.acknowledged(last.map_or(0, |id| id.index));
-                } else {
+                if !matches!(answer, Ok(Ok(_))) {
                     self.ended = true;
                     self.on_their_way = FuturesOrdered::new();
                 }

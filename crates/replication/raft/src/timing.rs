@@ -35,8 +35,6 @@ pub(crate) fn config(
     Config {
         cluster_name: format!("partition {group}"),
         heartbeat_interval: heartbeat,
-        // Recent entries stand in for a heartbeat, as far as the lease has time to spare.
-        heartbeat_min_interval: Some((heartbeat / 2).min(at_least.saturating_sub(heartbeat) / 4)),
         election_timeout_min: at_least,
         election_timeout_max: at_most,
         // The replica decides what can be compacted, see `RaftNode::state_durable`.

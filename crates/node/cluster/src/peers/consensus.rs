@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
 use skep_protocol::{NodeId, PartitionId, node_message};
-use skep_raft::{FetchedContent, Offer, PeerError, RaftPeers, Ticks};
+use skep_raft::{FetchedContent, Offer, PeerError, RaftPeers};
 use skep_transport::{RequestError, SendError};
 
 use super::{CONSENSUS, Peers};
@@ -62,10 +62,6 @@ impl RaftPeers for Members {
             Ok(Box::new(fetched) as Box<dyn FetchedContent>)
         }
         .boxed()
-    }
-
-    fn ticks(&self) -> Ticks {
-        self.0.ticks.clone()
     }
 
     fn is_patient_with(&self, member: u64) -> bool {
