@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use skep_admin::conditions::Condition;
 
+use crate::operations::Operation;
 use crate::operations::volumes::Volume;
 use crate::violation::{Check, ensure, eventually};
 use crate::world::World;
@@ -18,13 +19,18 @@ pub enum Advice {
     Decide(&'static str),
     /// It is named beside a decision: see [`World::restore_as_advised`].
     Restore,
+    /// It is an alternative to living with a loss: see [`World::return_before_loss`].
+    Return,
     /// It is named beside the advice to take a new backup.
     Repair,
     /// It is left to the end of a history, so that the other operations meet the wrong time.
     SynchronizeClock,
 }
 
-pub const COMMANDS: [(&str, Advice); 11] = [
+const RETURN: &str = "skep restore cluster --to TIME";
+
+pub const COMMANDS: [(&str, Advice); 12] = [
+    (RETURN, Advice::Return),
     (
         "skep cluster recover",
         Advice::Decide("/actuator/cluster/recover"),
@@ -98,6 +104,12 @@ impl World {
                 return eventually(|| admin.get::<Value>(path)).map(drop);
             }
             Some(Advice::Decide(_) | Advice::Restore) => self.follow_all_advice()?,
+            Some(Advice::Return) => {
+                self.follow_all_advice()?;
+                if !self.return_before_loss()? {
+                    return Ok(());
+                }
+            }
             Some(Advice::Repair) => self.back_up()?,
             Some(Advice::SynchronizeClock) if !is_end => return Ok(()),
             Some(Advice::SynchronizeClock) => {
@@ -110,6 +122,18 @@ impl World {
             }
         }
         self.await_withdrawal(command)
+    }
+
+    /// Restores the last state before the first loss. Returns whether retention has left one.
+    fn return_before_loss(&mut self) -> Check<bool> {
+        let earlier = self.before_loss.clone().unwrap_or_default();
+        ensure!(self.before_loss.is_some(), "reported", "nothing was lost");
+        let Some(promise) = self.promised().filter(|it| earlier.contains(it)).last() else {
+            return Ok(false);
+        };
+        let restore = Operation::RestoreInPlace(promise.selection);
+        self.step_after(restore.into(), self.primary.problems())?;
+        Ok(true)
     }
 
     fn await_withdrawal(&self, command: &str) -> Check {

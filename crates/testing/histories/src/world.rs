@@ -59,6 +59,8 @@ pub struct World {
     pub scratch: Site,
     pub off_site: BlobRef,
     pub promises: Vec<Promise>,
+    /// The promises before the first step that may have lost work.
+    pub before_loss: Option<Vec<Promise>>,
     pub last_backup_id: u64,
     /// What an undo brings back.
     pub undo: Option<Orders>,
@@ -113,6 +115,7 @@ impl World {
             standby: None,
             off_site: std::sync::Arc::new(MemoryBlobStore::new()),
             promises: Vec::new(),
+            before_loss: None,
             last_backup_id: 0,
             undo: None,
             ended_changes: Vec::new(),
@@ -133,25 +136,30 @@ impl World {
         Site::new(self.sites, settings, &self.platform, &self.directory)
     }
 
-    pub fn step(
-        &mut self,
-        Step {
-            operation,
-            injection,
-        }: Step,
-    ) -> Check {
+    pub fn step(&mut self, step: Step) -> Check {
+        let earlier_reports = self.check_advice(false)?;
+        self.step_after(step, earlier_reports)
+    }
+
+    /// Runs a step, before which health has reported this.
+    pub fn step_after(&mut self, step: Step, earlier_reports: BTreeSet<String>) -> Check {
+        let (operation, injection) = (step.operation, step.injection);
         println!("{} {operation:?} {injection:?}", now_ms());
         let before = self.recorded()?.history.all().len();
         self.incident = Incident {
             has_injection: injection.is_some(),
             timelines: Some(0),
-            earlier_reports: self.check_advice(false)?,
+            earlier_reports,
             ..Incident::default()
         };
         self.platform
             .simulation()
             .inspect(|simulation| simulation.bucket.inject(injection));
+        let promises = self.promises.clone();
         self.apply(operation)?;
+        if self.incident.may_lose {
+            self.before_loss.get_or_insert(promises);
+        }
         self.primary.start(self.primary.brokers())?;
         let lost = self.check_present()?;
         self.platform
