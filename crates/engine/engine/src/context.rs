@@ -95,7 +95,7 @@ pub struct Context {
     pub is_long_chain: bool,
 }
 
-/// The results of a continuation's long expressions.
+/// The results of an input's long expressions.
 #[derive(Debug, Clone)]
 pub struct Resumed {
     /// Time and seed of its first attempt, which all its expressions keep.

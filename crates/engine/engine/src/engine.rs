@@ -32,7 +32,7 @@ use crate::{Context, EngineConfig, Outcome};
 
 pub use dry_run::Tried;
 pub use ends::{BeforeEnd, before_ends};
-pub use sliced::LongExpression;
+pub use sliced::{Deferrable, LongExpression};
 
 /// An input to be evaluated.
 #[derive(Debug, Clone, PartialEq)]
@@ -415,7 +415,7 @@ fn run(p: &mut Processing, input: &Input, watched: &mut Watched) -> Result<()> {
             banned::ban(p, *process_instance, Position::NONE, reason)?;
         }
     } else if let Some(first) = accept(p, input)? {
-        p.can_wait = matches!(input, Input::Continuation { .. });
+        p.can_wait = input.deferrable().is_some();
         let is_client = matches!(input, Input::Client { .. });
         evaluate(
             p,

@@ -50,7 +50,9 @@ pub use behaviours::channel_resync::{channel_disagrees, channel_state};
 pub use census::running_instances;
 pub use context::{Context, EngineConfig, Resumed, Rules};
 pub use due::Due;
-pub use engine::{BeforeEnd, Engine, Failed, Failure, Input, LongExpression, Tried, before_ends};
+pub use engine::{
+    BeforeEnd, Deferrable, Engine, Failed, Failure, Input, LongExpression, Tried, before_ends,
+};
 pub use inventory::Inventory;
 pub use outcome::{JobGroup, Outcome, Send};
 pub use skep_bpmn::timer::TimeZone;

@@ -92,7 +92,7 @@ pub(crate) struct Processing<'a> {
     pub expression_steps: u64,
     /// Steps after which an expression is deferred, if the current command allows that.
     pub slice: u64,
-    /// Whether the current command is a follow-up command, which can wait.
+    /// Whether the current command can wait for a long expression.
     pub can_wait: bool,
     /// The results of deferred expressions.
     pub resumed: Option<crate::Resumed>,

@@ -99,6 +99,13 @@ pub struct Finished {
     result: Traced,
 }
 
+impl Finished {
+    /// The compiled expression for which it stands in.
+    pub const fn expression(&self) -> &Expression {
+        &self.deferred.expression
+    }
+}
+
 /// The scope of a deferred evaluation.
 struct Copied<'a> {
     all: &'a Inputs,

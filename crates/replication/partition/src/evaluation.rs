@@ -34,14 +34,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let mut txn = Transaction::new(&self.overlay);
         let (engine, watch) = (&mut self.engine, &mut *self.crash_marker);
         let long_steps = &mut self.own_work.long_steps;
-        let position = match input {
-            Input::Continuation { position, .. } => Some(*position),
-            _ => None,
-        };
+        let step = input.deferrable();
         // Another thread would keep a run from being repeated.
         let is_whole = self.stopwatch == Stopwatch::Records
-            || position.is_some_and(|position| long_steps.has_failed(position));
-        let resumed = position.and_then(|position| long_steps.resumed(position));
+            || step.is_some_and(|step| long_steps.has_failed(step));
+        let resumed = step.and_then(|step| long_steps.resumed(step));
         let result = catch_unwind(AssertUnwindSafe(|| match is_whole {
             true => engine
                 .process_watched(input, &mut txn, context, watch)
@@ -49,12 +46,12 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             false => engine.process_sliced(input, &mut txn, context, watch, resumed.as_deref()),
         }));
         self.crash_marker.completed();
-        if let Some(position) = position.filter(|_| !matches!(result, Ok(Ok(Err(_))))) {
-            long_steps.evaluated(position);
+        let writes = txn.into_writes();
+        if let Some(step) = step.filter(|_| !matches!(result, Ok(Ok(Err(_))))) {
+            self.forget_long_step(step);
         }
         let failure = match result {
             Ok(evaluated) => {
-                let writes = txn.into_writes();
                 let outcome = evaluated?.unwrap_or_else(|long| self.defer(input, long));
                 return Ok((outcome, writes));
             }
@@ -71,13 +68,20 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         Ok(self.take_failed(failed, writes))
     }
 
-    /// Sets a continuation and its chain aside, which is an evaluation without effect.
+    /// Sets a request, or a continuation and its chain, aside: an evaluation without effect.
     fn defer(&mut self, input: &Input, expression: LongExpression) -> Outcome {
-        let Input::Continuation { position, command } = input else {
-            unreachable!("only continuations are deferred");
-        };
-        let backlog = Backlog::new(Arc::clone(&self.admission), command, self.own_work.origin());
-        self.own_work.defer(*position, expression, backlog);
+        match input {
+            Input::Continuation { position, command } => {
+                let origin = self.own_work.origin();
+                let backlog = Backlog::new(Arc::clone(&self.admission), command, origin);
+                self.own_work.defer(*position, expression, backlog);
+            }
+            Input::Client {
+                command,
+                request: Some(request),
+            } => self.defer_request(command, *request, expression),
+            _ => unreachable!("no other input is deferred"),
+        }
         Outcome::default()
     }
 

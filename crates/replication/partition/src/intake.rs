@@ -66,6 +66,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Moves all commands to the queue, which is about to be refused.
     pub(crate) fn take_all_admitted(&mut self) {
         self.reservations.clear();
+        self.release_long_requests();
         let all = self.admission.take_all().into_iter();
         self.queue
             .extend(all.map(|one| queued(one.work, one.submitted)));

@@ -52,6 +52,7 @@ mod job_types;
 mod job_waiters;
 mod leader;
 pub mod limits;
+mod long_requests;
 mod long_steps;
 mod metrics;
 mod open_incidents;

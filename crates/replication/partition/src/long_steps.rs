@@ -1,16 +1,15 @@
-//! Evaluates the long expressions of continuations on another thread, one at a time
-//! (docs/internals/commands.md). Their processes take turns.
+//! Evaluates long expressions on another thread, one at a time (docs/internals/commands.md). Their
+//! processes take turns.
 //!
-//! **Invariant**: every continuation that is deferred here is handed back. It stays in the state
-//! meanwhile, so all of this may be dropped with the leadership.
+//! **Invariant**: every step that is deferred here is handed back, unless it is forgotten. The step
+//! itself waits elsewhere, so all of this may be dropped with the leadership.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
 
-use skep_engine::{LongExpression, Resumed};
-use skep_protocol::Position;
+use skep_engine::{Deferrable, LongExpression, Resumed};
 
 use crate::admission::Backlog;
 use crate::turns::{Lane, Turns};
@@ -18,10 +17,10 @@ use crate::turns::{Lane, Turns};
 /// As much as a partition's thread has.
 const STACK_BYTES: usize = 8 << 20;
 
-/// The continuation whose turn it is.
+/// The step whose turn it is.
 #[derive(Debug)]
 struct Current {
-    position: Position,
+    step: Deferrable,
     lane: Lane,
     running: Option<(JoinHandle<Resumed>, Instant)>,
     resumed: Option<Arc<Resumed>>,
@@ -34,13 +33,13 @@ struct Current {
 pub(crate) struct LongSteps {
     current: Option<Current>,
     /// Their expressions are dropped, since they hold the values of variables.
-    waiting: Turns<Position>,
-    backlogs: BTreeMap<Position, Backlog>,
+    waiting: Turns<Deferrable>,
+    backlogs: BTreeMap<Deferrable, Backlog>,
 }
 
 impl LongSteps {
-    fn current(&self, position: Position) -> Option<&Current> {
-        self.current.as_ref().filter(|it| it.position == position)
+    fn current(&self, step: Deferrable) -> Option<&Current> {
+        self.current.as_ref().filter(|it| it.step == step)
     }
 
     /// Whether [`LongSteps::poll`] has to be called again.
@@ -48,22 +47,22 @@ impl LongSteps {
         !self.backlogs.is_empty()
     }
 
-    /// Whether a continuation must not be deferred again.
-    pub fn has_failed(&self, position: Position) -> bool {
-        self.current(position).is_some_and(|it| it.has_failed)
+    /// Whether a step must not be deferred again.
+    pub fn has_failed(&self, step: Deferrable) -> bool {
+        self.current(step).is_some_and(|it| it.has_failed)
     }
 
-    /// The results that a continuation has so far.
-    pub fn resumed(&self, position: Position) -> Option<Arc<Resumed>> {
-        self.current(position)?.resumed.clone()
+    /// The results that a step has so far.
+    pub fn resumed(&self, step: Deferrable) -> Option<Arc<Resumed>> {
+        self.current(step)?.resumed.clone()
     }
 
-    /// Takes a continuation whose evaluation has met a long expression.
-    pub fn defer(&mut self, position: Position, expression: LongExpression, backlog: Backlog) {
+    /// Takes a step whose evaluation has met a long expression.
+    pub fn defer(&mut self, step: Deferrable, expression: LongExpression, backlog: Backlog) {
         let lane = backlog.process();
-        self.backlogs.insert(position, backlog);
-        if self.current(position).is_none() {
-            self.waiting.push(lane, position);
+        self.backlogs.insert(step, backlog);
+        if self.current(step).is_none() {
+            self.waiting.push(lane, step);
             if self.current.is_some() || self.waiting.len() > 1 {
                 return;
             }
@@ -81,8 +80,8 @@ impl LongSteps {
     }
 
     fn begin_turn(&mut self) {
-        self.current = self.waiting.fairest().map(|(lane, position)| Current {
-            position,
+        self.current = self.waiting.fairest().map(|(lane, step)| Current {
+            step,
             lane,
             running: None,
             resumed: None,
@@ -90,12 +89,12 @@ impl LongSteps {
             is_handed_back: false,
         });
         if let Some(current) = &self.current {
-            self.waiting.remove(current.position);
+            self.waiting.remove(current.step);
         }
     }
 
-    /// A continuation that should be evaluated again: it has a result, or it is its turn.
-    pub fn poll(&mut self) -> Option<Position> {
+    /// A step that should be evaluated again: it has a result, or it is its turn.
+    pub fn poll(&mut self) -> Option<Deferrable> {
         if self.current.is_none() {
             self.begin_turn();
         }
@@ -106,13 +105,14 @@ impl LongSteps {
             current.has_failed = current.resumed.is_none();
         }
         current.is_handed_back = current.running.is_none();
-        current.is_handed_back.then_some(current.position)
+        current.is_handed_back.then_some(current.step)
     }
 
-    /// Notes that a continuation has been evaluated.
-    pub fn evaluated(&mut self, position: Position) {
-        if self.current.take_if(|it| it.position == position).is_some() {
-            self.backlogs.remove(&position);
+    /// Forgets a step that has been evaluated or refused.
+    pub fn forget(&mut self, step: Deferrable) {
+        if self.backlogs.remove(&step).is_some() {
+            self.current.take_if(|it| it.step == step);
+            self.waiting.remove(step);
         }
     }
 }

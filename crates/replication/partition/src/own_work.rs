@@ -13,9 +13,11 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use skep_engine::LongExpression;
 use skep_engine::due_timers::DueTimer;
-use skep_protocol::{Command, Key, Position, ProcessInstanceIntent, Record, RecordValue};
+use skep_engine::{Deferrable, LongExpression};
+use skep_protocol::{
+    Command, Key, Position, ProcessInstanceIntent, Record, RecordValue, RequestId,
+};
 
 use crate::admission::Backlog;
 use crate::due_timers::DueTimers;
@@ -197,14 +199,19 @@ impl OwnWork {
         self.current.positions.push_front(position);
         self.deferred
             .insert(position, std::mem::take(&mut self.current));
-        self.long_steps.defer(position, expression, backlog);
+        let step = Deferrable::Continuation(position);
+        self.long_steps.defer(step, expression, backlog);
     }
 
-    /// Continues such a chain, if one can go on.
-    pub fn resume(&mut self) {
-        if let Some(position) = self.long_steps.poll() {
-            let chain = self.deferred.remove(&position);
-            self.chains.push_front(chain.expect("it was deferred"));
+    /// Continues such a chain, if one can go on. If it is the turn of a request, returns that.
+    pub fn resume(&mut self) -> Option<RequestId> {
+        match self.long_steps.poll()? {
+            Deferrable::Request(request) => Some(request),
+            Deferrable::Continuation(position) => {
+                let chain = self.deferred.remove(&position);
+                self.chains.push_front(chain.expect("it was deferred"));
+                None
+            }
         }
     }
 

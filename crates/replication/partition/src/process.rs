@@ -63,7 +63,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.shed_late();
         self.feed_due()?;
         self.feed_bans();
-        self.own_work.resume();
+        self.resume_long_step();
         self.sort_admitted()?;
         // What is not proposed takes no room, which would end its turn.
         let mut unproposed = Duration::ZERO;
@@ -443,10 +443,10 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 
     fn evaluate(&mut self, input: Input, building: &mut Building) -> Result<(), ReplicaError> {
         let context = self.context(&input, building)?;
-        let request = request_of(&input);
         let begun = Instant::now();
         let (mut outcome, writes) = self.evaluate_safely(&input, &context)?;
         let elapsed = begun.elapsed();
+        let request = request_of(&input).filter(|it| !self.long_requests.contains_key(it));
         if let Some((instance, reason)) = outcome.banned.as_deref() {
             error!(
                 process_instance_key = instance.0,
@@ -472,6 +472,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             self.read_growth()?;
         }
         if outcome.purges {
+            self.release_long_requests();
             self.own_work = OwnWork::default();
         }
         if outcome.sets_clock {

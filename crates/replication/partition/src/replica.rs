@@ -1,12 +1,14 @@
 //! The replica: its parts, and how it handles events.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use prost::Message as _;
 use skep_engine::{Engine, EngineConfig, Input, Rules, Subject, TimeZone};
-use skep_protocol::{BatchEncoder, CheckpointId, Command, Fence, Key, NodeId, PartitionId};
+use skep_protocol::{
+    BatchEncoder, CheckpointId, Command, Fence, Key, NodeId, PartitionId, RequestId,
+};
 use skep_state::{Applied, Overlay, Store};
 use skep_system::memory::Reservation;
 use tracing::{info, warn};
@@ -28,6 +30,7 @@ use crate::leader::{Leadership, Lost};
 use crate::limits::{
     ENVELOPES_WAITING_MAX, EPOCH_RETRY_MS, LAYER_AGE_MS_MAX, REPLAY_BYTES_MAX, ReplicaLimits,
 };
+use crate::long_requests::LongRequest;
 use crate::metrics::ReplicaMetrics;
 use crate::metrics::activity::Remembered;
 use crate::metrics::ages::Ages;
@@ -112,6 +115,7 @@ pub struct Replica<C, E> {
     pub(crate) queue: VecDeque<Queued>,
     /// The partition's own work.
     pub(crate) own_work: OwnWork,
+    pub(crate) long_requests: BTreeMap<RequestId, LongRequest>,
     pub(crate) job_waiters: Option<Arc<JobWaiters>>,
     /// Job types whose waiters are still to be served.
     pub(crate) offers: Vec<Offer>,
@@ -191,6 +195,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             offers: Vec::new(),
             stopwatch: Stopwatch::default(),
             admission: Arc::new(Admission::new(FlowControl::default())),
+            long_requests: BTreeMap::new(),
             reservations: Vec::new(),
             envelopes_in_a_row: 0,
             due_fronts: DueFronts::default(),

@@ -2,13 +2,13 @@
 //!
 //! An evaluation ends before a follow-up command with such an expression, which so becomes a
 //! continuation. That continuation then gives its expression to the caller, and has no effect until
-//! it is evaluated again with the result.
+//! it is evaluated again with the result. So does a request to evaluate a decision or an expression.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 
 use skep_feel::{Deferred, Finished};
-use skep_protocol::RecordValue;
+use skep_protocol::{Intent, Position, RecordValue, RequestId};
 use skep_state::Txn;
 
 use super::{Engine, Input, Watched, run};
@@ -20,7 +20,32 @@ use crate::remembered::Remembered;
 use crate::subject::Watch;
 use crate::{Context, Outcome};
 
-/// A long expression of a continuation.
+/// An input that can wait for its long expressions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Deferrable {
+    /// The follow-up command at this position.
+    Continuation(Position),
+    /// A request that changes no instance, so that other commands may overtake it.
+    Request(RequestId),
+}
+
+impl Input {
+    /// Its name, if it can wait for a long expression.
+    pub fn deferrable(&self) -> Option<Deferrable> {
+        match self {
+            Input::Continuation { position, .. } => Some(Deferrable::Continuation(*position)),
+            Input::Client { command, request } => match command.intent {
+                Intent::DecisionEvaluation(_) | Intent::Expression(_) => {
+                    request.map(Deferrable::Request)
+                }
+                _ => None,
+            },
+            _ => None,
+        }
+    }
+}
+
+/// A long expression of a [`Deferrable`] input.
 #[derive(Debug)]
 pub struct LongExpression {
     deferred: Box<Deferred>,
@@ -28,7 +53,7 @@ pub struct LongExpression {
 }
 
 impl LongExpression {
-    /// Evaluates it, on any thread. The continuation goes on with the result.
+    /// Evaluates it, on any thread. Its input goes on with the result.
     pub fn run(self) -> Resumed {
         let (finished, mut resumed): (Finished, _) = (self.deferred.run(), self.before);
         resumed.finished.push(Arc::new(finished));
@@ -37,8 +62,8 @@ impl LongExpression {
 }
 
 impl Engine {
-    /// Like [`Engine::process_watched`], unless a continuation has a long expression. The transaction
-    /// is then empty.
+    /// Like [`Engine::process_watched`], unless a [`Deferrable`] input has a long expression. The
+    /// transaction is then empty.
     ///
     /// # Errors
     /// If the state cannot be read. The caller must drop the transaction and stop the replica.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use skep_protocol::{Command, RecordValue};
 
 use super::Admission;
-use super::class::process_lane;
+use super::class::{lane, process_lane};
 use crate::turns::Lane;
 
 /// One waiting step, until this is dropped.
@@ -24,6 +24,7 @@ impl Backlog {
                 process_lane(&step.tenant, &it.bpmn_process_id, 0),
                 process_lane(&step.tenant, "", it.process_definition_key),
             ],
+            RecordValue::DecisionEvaluation(_) | RecordValue::Expression(_) => vec![lane(step)],
             _ => vec![Lane::of(&step.tenant, ())],
         };
         if let Some(origin) = origin.filter(|origin| !lanes.contains(origin)) {

@@ -7,9 +7,10 @@ use bytes::Bytes;
 use skep_bpmn::builder::ProcessBuilder;
 use skep_bpmn::shapes::large;
 use skep_partition::limits::BATCHES_IN_FLIGHT_MAX;
+use skep_partition::{ConsensusEvent, Event, Refusal};
 use skep_protocol::{
-    Command, Key, LogEntry, MessageIntent, ProcessInstanceCreationIntent, RecordType, RecordValue,
-    TimerIntent, values,
+    Command, ExpressionIntent, Key, LogEntry, MessageIntent, ProcessInstanceCreationIntent,
+    RecordType, RecordValue, TimerIntent, values,
 };
 
 /// Starts an instance that runs through a loop without end.
@@ -93,7 +94,7 @@ fn with_long_expressions(log: &[Bytes]) -> Place {
     place
 }
 
-/// The values of `sum`, the messages and the incidents, once there are so many.
+/// The values of `sum` and of requested expressions, the messages and the incidents, once there are so many.
 fn results(place: &mut Place, count: usize) -> Vec<String> {
     let (mut found, mut read) = (Vec::new(), 0);
     while found.len() < count {
@@ -108,6 +109,7 @@ fn results(place: &mut Place, count: usize) -> Vec<String> {
                 .filter(|it| it.record_type == RecordType::Event);
             found.extend(events.filter_map(|record| match record.value {
                 RecordValue::Variable(it) if it.name == "sum" => Some(it.value.to_string()),
+                RecordValue::Expression(it) => Some(it.result.to_string()),
                 RecordValue::Incident(it) => Some(it.error_message.to_string()),
                 _ if record.intent == MessageIntent::Published.into() => Some("message".to_owned()),
                 _ => None,
@@ -139,6 +141,38 @@ fn new_leader_evaluates_a_deferred_expression() {
     assert!(place.answer(creation).unwrap().is_ok());
     let mut next = with_long_expressions(&place.log);
     assert_eq!(results(&mut next, 1), ["80000200000"]);
+}
+
+/// A request for the sum of the numbers up to `size`.
+fn evaluation(size: u32) -> Command {
+    let expression = values::Expression {
+        expression: "=sum(for i in 1..size return i)".to_owned(),
+        variables: format!(r#"{{"size":{size}}}"#),
+        ..Default::default()
+    };
+    Command::new(Key::NONE, ExpressionIntent::Evaluate, expression)
+}
+
+#[test]
+fn nobody_waits_for_a_request_with_a_long_expression() {
+    let mut place = with_long_expressions(&[]);
+    for size in [400_000, 400_001, 3] {
+        place.submit(evaluation(size));
+    }
+    place.submit(publication());
+    let found = results(&mut place, 4);
+    assert_eq!(found[2..], ["80000200000", "80000600001"], "{found:?}");
+}
+
+#[test]
+fn request_with_a_long_expression_is_refused_as_not_executed_by_a_former_leader() {
+    let mut place = with_long_expressions(&[]);
+    let requests = [400_000, 400_001].map(|size| place.submit(evaluation(size)));
+    assert!(place.run().is_empty());
+    place.handle(Event::Consensus(ConsensusEvent::LostLeadership { term: 1 }));
+    for request in requests {
+        assert_eq!(place.refusal(request), Some(Refusal::NotLeader));
+    }
 }
 
 /// Size of the very large inputs: how much the partition processes at once does not depend on it.

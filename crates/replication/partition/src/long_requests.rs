@@ -1,0 +1,86 @@
+//! Holds the requests to evaluate a decision or an expression while a long expression runs on
+//! another thread, or waits for it.
+//!
+//! **Invariant**: a request is answered once. While it is held, it is in no batch and has had no
+//! effect, so it can be refused.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use skep_engine::{Deferrable, Input, LongExpression};
+use skep_protocol::{Command, RequestId};
+use skep_system::memory::Reservation;
+
+use crate::admission::Backlog;
+use crate::limits::BULK_DELAY_MAX;
+use crate::replica::Replica;
+use crate::{Consensus, Effects, Refusal};
+
+/// A request with a long expression.
+pub(crate) struct LongRequest {
+    /// `None` while it is in the replica's queue.
+    command: Option<Command>,
+    since: Instant,
+    _memory: Reservation,
+}
+
+impl<C: Consensus, E: Effects> Replica<C, E> {
+    /// Holds a request whose evaluation has met a long expression.
+    pub(crate) fn defer_request(
+        &mut self,
+        command: &Command,
+        request: RequestId,
+        expression: LongExpression,
+    ) {
+        let held = self.long_requests.entry(request).or_insert_with(|| {
+            // It is admitted already: beyond the limit, its bytes only keep other commands out.
+            let mut memory = self.admission.limits.node.commands.reservation(true);
+            let _ = memory.grow(command.value.encoded_len());
+            LongRequest {
+                command: None,
+                since: Instant::now(),
+                _memory: memory,
+            }
+        });
+        held.command = Some(command.clone());
+        let backlog = Backlog::new(Arc::clone(&self.admission), command, None);
+        let long_steps = &mut self.own_work.long_steps;
+        long_steps.defer(Deferrable::Request(request), expression, backlog);
+    }
+
+    /// Queues the step that has a result, or whose turn it is.
+    pub(crate) fn resume_long_step(&mut self) {
+        while let Some(request) = self.own_work.resume() {
+            let step = Deferrable::Request(request);
+            let held = self.long_requests.get_mut(&request).expect("it is held");
+            let has_begun = self.own_work.long_steps.resumed(step).is_some();
+            // Otherwise an overload would spend all the time on callers who have left.
+            if has_begun || held.since.elapsed() < BULK_DELAY_MAX {
+                let command = held.command.take().expect("it is handed back once");
+                let request = Some(request);
+                let input = Input::Client { command, request };
+                return self.queue.push_front(input.into());
+            }
+            self.forget_long_step(step);
+            self.effects.refuse(request, Refusal::Busy);
+        }
+    }
+
+    /// Forgets a step that has been evaluated or refused.
+    pub(crate) fn forget_long_step(&mut self, step: Deferrable) {
+        self.own_work.long_steps.forget(step);
+        if let Deferrable::Request(request) = step {
+            self.long_requests.remove(&request);
+        }
+    }
+
+    /// Moves all requests to the queue, where they begin again or are refused.
+    pub(crate) fn release_long_requests(&mut self) {
+        for (request, held) in std::mem::take(&mut self.long_requests) {
+            self.forget_long_step(Deferrable::Request(request));
+            let request = Some(request);
+            let input = (held.command).map(|command| Input::Client { command, request });
+            self.queue.extend(input.map(Into::into));
+        }
+    }
+}
