@@ -3,6 +3,7 @@
 mod arguments;
 mod file;
 mod kafka;
+mod kafka_oauth;
 mod kafka_properties;
 mod kafka_security;
 pub mod postgres;
@@ -17,6 +18,7 @@ use std::collections::BTreeMap;
 pub(crate) use self::arguments::Arguments;
 pub use self::file::FileExporterConfig;
 pub use self::kafka::{KafkaConfig, KafkaRoute};
+pub use self::kafka_oauth::{TokenProvider, TokenSource};
 pub use self::kafka_security::{KafkaSasl, KafkaTls, SaslMechanism};
 pub use self::search::{SearchAuthentication, SearchConfig, SearchProduct, SearchRetention};
 pub use self::search_filter::{NameRules, SearchFilter, VariableRules};

@@ -11,6 +11,7 @@ mod connection;
 mod limits;
 mod producer;
 mod request;
+mod sasl;
 
 use std::sync::Arc;
 

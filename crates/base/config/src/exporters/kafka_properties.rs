@@ -12,7 +12,7 @@ use crate::{ConfigError, units};
 const ARGUMENT: &str = "producer.config";
 
 /// Beginnings of the properties that change neither what is stored nor who can read it.
-const TUNING: [&str; 24] = [
+const TUNING: [&str; 26] = [
     "acks",
     "batch.size",
     "buffer.memory",
@@ -32,6 +32,8 @@ const TUNING: [&str; 24] = [
     "reconnect.backoff.",
     "retries",
     "retry.backoff.",
+    "sasl.login.refresh.",
+    "sasl.login.retry.backoff.",
     "send.buffer.bytes",
     "session.timeout.ms",
     "socket.connection.setup.",

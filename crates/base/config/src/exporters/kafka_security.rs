@@ -2,8 +2,10 @@
 //!
 //! **Invariant**: a security property that would have no effect is refused.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use super::kafka_oauth::{self, TokenSource};
 use super::kafka_properties::{Properties, unescape};
 use crate::{ConfigError, Secret};
 
@@ -18,16 +20,26 @@ pub struct KafkaTls {
 
 /// The credentials for SASL.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KafkaSasl {
-    /// How they are presented.
-    pub mechanism: SaslMechanism,
-    /// The user's name.
-    pub user: String,
-    /// The user's password.
-    pub password: Secret,
+pub enum KafkaSasl {
+    /// A user and a password.
+    Password {
+        /// How they are presented.
+        mechanism: SaslMechanism,
+        /// The user's name.
+        user: String,
+        /// The user's password.
+        password: Secret,
+    },
+    /// A token, with `OAUTHBEARER`.
+    Token {
+        /// Where each connection gets it.
+        source: TokenSource,
+        /// SASL extensions, such as Confluent Cloud's `logicalCluster`.
+        extensions: Vec<(String, String)>,
+    },
 }
 
-/// A supported value of `sasl.mechanism`.
+/// A value of `sasl.mechanism` that uses a password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SaslMechanism {
     /// `PLAIN`
@@ -101,42 +113,46 @@ fn store(properties: &mut Properties<'_>, name: &str) -> Result<Option<PathBuf>,
 }
 
 fn sasl(properties: &mut Properties<'_>) -> Result<KafkaSasl, ConfigError> {
-    const MECHANISMS: &str = "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512";
+    const MECHANISMS: &str = "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER";
     const LOGIN: &str = r#"PlainLoginModule or ScramLoginModule, followed by: required username="..." password="...";"#;
     let mechanism = properties.parse("sasl.mechanism", MECHANISMS, |text| match text {
-        "PLAIN" => Some(SaslMechanism::Plain),
-        "SCRAM-SHA-256" => Some(SaslMechanism::ScramSha256),
-        "SCRAM-SHA-512" => Some(SaslMechanism::ScramSha512),
+        "PLAIN" => Some(Some(SaslMechanism::Plain)),
+        "SCRAM-SHA-256" => Some(Some(SaslMechanism::ScramSha256)),
+        "SCRAM-SHA-512" => Some(Some(SaslMechanism::ScramSha512)),
+        "OAUTHBEARER" => Some(None),
         _ => None,
     })?;
     let mechanism = mechanism
         .ok_or_else(|| properties.error(&format!("set sasl.mechanism to {MECHANISMS}")))?;
-    let sasl = properties.parse("sasl.jaas.config", LOGIN, |text| login(mechanism, text))?;
+    let Some(mechanism) = mechanism else {
+        return kafka_oauth::token(properties);
+    };
+    let sasl = properties.parse("sasl.jaas.config", LOGIN, |text| {
+        let mut options = login(text, &["PlainLoginModule", "ScramLoginModule"])?;
+        let sasl = KafkaSasl::Password {
+            mechanism,
+            user: options.remove("username")?,
+            password: Secret::new(&options.remove("password")?),
+        };
+        options.is_empty().then_some(sasl)
+    })?;
     sasl.ok_or_else(|| properties.error(&format!("set sasl.jaas.config to {LOGIN}")))
 }
 
-/// Reads `MODULE FLAG username="…" password="…";`.
-fn login(mechanism: SaslMechanism, text: &str) -> Option<KafkaSasl> {
-    let (module, rest) = text.strip_suffix(';')?.split_once(char::is_whitespace)?;
-    let (flag, mut rest) = rest.trim().split_once(char::is_whitespace)?;
-    let is_known = ["PlainLoginModule", "ScramLoginModule"].contains(&module.rsplit('.').next()?)
+/// The options of `MODULE FLAG name="…" …;`, if it names one of these modules.
+pub(super) fn login(text: &str, modules: &[&str]) -> Option<BTreeMap<String, String>> {
+    let (module, rest) = word(text.strip_suffix(';')?)?;
+    let (flag, rest) = word(rest.trim_start())?;
+    let is_known = modules.contains(&module.rsplit('.').next()?)
         && ["required", "requisite", "sufficient", "optional"].contains(&&*flag.to_lowercase());
-    let (mut user, mut password) = (None, None);
+    let (mut options, mut rest) = (BTreeMap::new(), rest.trim_end());
     while !rest.is_empty() {
         let (name, after) = rest.split_once('=')?;
         let (value, after) = word(after.trim_start())?;
-        match name.trim() {
-            "username" => user = Some(value),
-            "password" => password = Some(Secret::new(&value)),
-            _ => return None,
-        }
+        options.insert(name.trim().to_owned(), value);
         rest = after;
     }
-    is_known.then_some(KafkaSasl {
-        mechanism,
-        user: user?,
-        password: password?,
-    })
+    is_known.then_some(options)
 }
 
 /// The first word, which may be quoted, and the text after it.

@@ -2,7 +2,10 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
-use skep_config::{ExporterConfig, ExporterKind, KafkaConfig, SaslMechanism, Source};
+use skep_config::{
+    ExporterConfig, ExporterKind, KafkaConfig, KafkaSasl, SaslMechanism, Secret, Source,
+    TokenProvider, TokenSource,
+};
 use skep_protocol::{RecordType, ValueType};
 
 const CLASS: &str =
@@ -44,9 +47,8 @@ fn example_of_the_guide_is_read() {
     assert_eq!(route(&config, ValueType::JobBatch), None);
     assert_eq!(route(&config, ValueType::Identity), None);
     assert!(!format!("{config:?}").contains("hush"));
-    let sasl = config.sasl.unwrap();
-    assert_eq!(sasl.mechanism, SaslMechanism::ScramSha512);
-    assert_eq!((&*sasl.user, sasl.password.reveal()), ("skep", "hush"));
+    let expected = login(SaslMechanism::ScramSha512, "skep", "hush");
+    assert_eq!(config.sasl, Some(expected));
     assert!(config.tls.unwrap().truststore.is_some());
 }
 
@@ -97,7 +99,58 @@ fn passwords_are_unescaped_as_in_java() {
             "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=PlainLoginModule required password={text} username='me' ;"
         );
         let config = read(&source(CLASS, &[("PRODUCER_CONFIG", &properties)]));
-        assert_eq!(config.unwrap().sasl.unwrap().password.reveal(), password);
+        let expected = login(SaslMechanism::Plain, "me", password);
+        assert_eq!(config.unwrap().sasl, Some(expected));
+    }
+}
+
+fn login(mechanism: SaslMechanism, user: &str, password: &str) -> KafkaSasl {
+    KafkaSasl::Password {
+        mechanism,
+        user: user.to_owned(),
+        password: Secret::new(password),
+    }
+}
+
+fn oauth(url: &str, options: &str) -> String {
+    format!(
+        "security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url={url}\nsasl.jaas.config=OAuthBearerLoginModule required {options};\n"
+    )
+}
+
+#[test]
+fn token_comes_from_a_file_or_an_identity_provider() {
+    let provider = TokenSource::Provider(TokenProvider {
+        url: Secret::new("https://idp/token"),
+        client_id: "me".to_owned(),
+        client_secret: Secret::new("hush"),
+        scope: Some("a b".to_owned()),
+        truststore: None,
+    });
+    let options = "clientId='me' clientSecret='hush' scope='a b' extension_logicalCluster='c'";
+    let properties = "sasl.oauthbearer.client.credentials.client.id=me\nsasl.oauthbearer.client.credentials.client.secret=hush\nsasl.oauthbearer.scope=a b";
+    let cluster = vec![("logicalCluster".to_owned(), "c".to_owned())];
+    let file = || TokenSource::File("/run/token".into());
+    for (text, expected, extensions) in [
+        (
+            oauth("https://idp/token", options),
+            provider.clone(),
+            cluster,
+        ),
+        (
+            oauth("https://idp/token", "") + properties,
+            provider,
+            vec![],
+        ),
+        (oauth("file:/run/token", ""), file(), vec![]),
+        (oauth("file:///run/token", ""), file(), vec![]),
+    ] {
+        let config = read(&source(CLASS, &[("PRODUCER_CONFIG", &text)]));
+        let expected = KafkaSasl::Token {
+            source: expected,
+            extensions,
+        };
+        assert_eq!(config.unwrap().sasl, Some(expected));
     }
 }
 
@@ -118,6 +171,13 @@ fn unsupported_setting_is_refused_by_name_without_secrets() {
         (jaas("username=a password=hush tokenauth=true;"), "must"),
         (jaas("username=a password=\nhush me;"), "line 4"),
         (jaas("password='hush${MISSING}';"), "MISSING"),
+        (sasl("sasl.mechanism=OAUTHBEARER".into()), "set sasl.oauth"),
+        (oauth("https://idp", "clientSecret=hush"), "clientId="),
+        (oauth("file:/token", "clientSecret=hush"), "no effect"),
+        (
+            oauth("", "") + "sasl.login.callback.handler.class=Iam",
+            "to a file",
+        ),
         ("interceptor.classes=Encrypt".into(), "interceptor.classes"),
     ];
     let properties = properties.iter();

@@ -7,17 +7,17 @@ use std::io::Cursor;
 use std::time::{Duration, Instant};
 
 use crate::{ArgumentError, SendError};
-use rskafka::client::{Credentials, SaslConfig};
-use rskafka::messenger::{Messenger, SaslError};
-use rskafka::protocol::error::Error as Code;
+use rskafka::client::SaslConfig;
+use rskafka::messenger::Messenger;
 use rskafka::protocol::messages::{ReadVersionedType, RequestBody, WriteVersionedType};
-use skep_config::{KafkaConfig, KafkaSasl, SaslMechanism};
+use skep_config::KafkaConfig;
 use skep_tls::{ClientIdentity, Connector, Protocol, explain};
 use tokio::io::BufStream;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use crate::kafka::limits::{IDLE_MAX, RESPONSE_BYTES_MAX, RESPONSE_GRACE};
+use crate::kafka::sasl;
 
 const CHECK_ADDRESS: &str =
     "Check that Kafka runs, producer.servers, and the advertised.listeners of its brokers";
@@ -57,7 +57,13 @@ fn failure(address: &str, reason: &str) -> SendError {
 impl Connection {
     pub async fn open(address: &str, config: &KafkaConfig) -> Result<Connection, SendError> {
         let limit = config.request_timeout;
-        let messenger = timeout(limit, handshake(address, config)).await;
+        let credentials = match &config.sasl {
+            Some(login) => Some(sasl::credentials(login, limit).await),
+            None => None,
+        };
+        let credentials = credentials.transpose();
+        let credentials = credentials.map_err(|reason| failure(address, &reason))?;
+        let messenger = timeout(limit, handshake(address, config, credentials)).await;
         let messenger = messenger
             .unwrap_or_else(|_| Err(format!("no answer within {limit:?}. {CHECK_ADDRESS}")));
         Ok(Connection {
@@ -102,7 +108,7 @@ impl Connection {
 }
 
 /// The end of a message of `rskafka`, without the names of its layers.
-fn innermost(error: &dyn std::error::Error) -> String {
+pub(super) fn innermost(error: &dyn std::error::Error) -> String {
     let text = error.to_string();
     match text.rsplit_once(" data: ") {
         Some((_, cause)) => format!("the connection has ended ({cause})"),
@@ -113,6 +119,7 @@ fn innermost(error: &dyn std::error::Error) -> String {
 async fn handshake(
     address: &str,
     config: &KafkaConfig,
+    credentials: Option<SaslConfig>,
 ) -> Result<Messenger<BufStream<skep_tls::Connection>>, String> {
     // The files are read for every connection, so that renewed certificates need no restart.
     let tls = tls(config).map_err(|error| error.to_string())?;
@@ -132,31 +139,9 @@ async fn handshake(
     let mut messenger = Messenger::new(BufStream::new(stream), RESPONSE_BYTES_MAX, client);
     let synced = messenger.sync_versions().await;
     synced.map_err(|error| format!("{}. {CHECK_PROTOCOL}", innermost(&error)))?;
-    if let Some(sasl) = &config.sasl {
-        let authenticated = messenger.do_sasl(credentials(sasl)).await;
-        authenticated.map_err(|error| refusal(sasl, &error))?;
+    if let Some((login, credentials)) = config.sasl.as_ref().zip(credentials) {
+        let authenticated = messenger.do_sasl(credentials).await;
+        authenticated.map_err(|error| sasl::refusal(login, &error))?;
     }
     Ok(messenger)
-}
-
-fn credentials(sasl: &KafkaSasl) -> SaslConfig {
-    let credentials = Credentials::new(sasl.user.clone(), sasl.password.reveal().to_owned());
-    match sasl.mechanism {
-        SaslMechanism::Plain => SaslConfig::Plain(credentials),
-        SaslMechanism::ScramSha256 => SaslConfig::ScramSha256(credentials),
-        SaslMechanism::ScramSha512 => SaslConfig::ScramSha512(credentials),
-    }
-}
-
-fn refusal(sasl: &KafkaSasl, error: &SaslError) -> String {
-    match error {
-        SaslError::ApiError(Code::SaslAuthenticationFailed) => format!(
-            "it refuses the user '{}' or the password. Check sasl.jaas.config in producer.config",
-            sasl.user
-        ),
-        _ => format!(
-            "SASL has failed: {}. Check security.protocol and sasl.mechanism in producer.config",
-            innermost(error)
-        ),
-    }
 }

@@ -26,3 +26,6 @@ pub const THROTTLE_MAX: Duration = Duration::from_secs(300);
 
 /// Brokers from the metadata that are tried when no configured server answers.
 pub const FALLBACKS_MAX: usize = 3;
+
+/// Size of a token, or of the identity provider's response. Tokens have a few kilobytes.
+pub const TOKEN_BYTES_MAX: usize = 256 << 10;

@@ -1,10 +1,12 @@
 //! What `docs/guides/kafka.md` promises, with a real Kafka and an independent reader.
 
 use std::fs;
-use std::net::TcpStream;
+use std::io::{Read, Write};
+use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::Command;
 
+use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD, Engine};
 use serde_json::{Value, json};
 use skep_tls::testkit::Authority;
 
@@ -13,6 +15,9 @@ use crate::common::orders::{deploy, fill};
 use crate::common::{Place, free_port, free_port_block, repository, text_of};
 use crate::sinks::servers::Server;
 use crate::sinks::{eventually, export_files};
+
+/// The year 2100.
+const FAR_EXPIRY: u64 = 4_102_444_800;
 
 /// A Kafka server for one test. Its topics have two partitions.
 pub struct Kafka {
@@ -100,7 +105,8 @@ fn secure_listeners(port: u16, directory: &Path) -> Vec<String> {
         ssl.truststore.type=PEM
         ssl.truststore.location={}
         listener.name.ssl.ssl.client.auth=required
-        sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
+        sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER
+        listener.name.sasl_ssl.oauthbearer.sasl.jaas.config={module}.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=\"kafka\";
         listener.name.sasl_ssl.plain.sasl.jaas.config={module}.plain.PlainLoginModule required user_skep=\"sink-secret\";
         listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config={module}.scram.ScramLoginModule required;
         listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config={module}.scram.ScramLoginModule required;",
@@ -108,6 +114,42 @@ fn secure_listeners(port: u16, directory: &Path) -> Vec<String> {
         trusted.display()
     );
     properties.lines().map(str::to_owned).collect()
+}
+
+/// An unsigned token, which Kafka's default validator accepts until its expiry in epoch seconds.
+fn token(expiry: u64) -> String {
+    let parts = [
+        json!({"alg": "none"}),
+        json!({"sub": "skep", "exp": expiry}),
+    ];
+    let [header, claims] = parts.map(|part| BASE64_URL_SAFE_NO_PAD.encode(part.to_string()));
+    format!("{header}.{claims}.")
+}
+
+/// Starts a token endpoint for the client `skep`, and returns its URL.
+fn identity_provider() -> String {
+    const FORM: &str = "\r\n\r\ngrant_type=client_credentials&scope=a+b";
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}/token", listener.local_addr().unwrap());
+    let credentials = format!("Basic {}\r\n", BASE64_STANDARD.encode("skep:sink-secret"));
+    std::thread::spawn(move || {
+        for mut socket in listener.incoming().flatten() {
+            let (mut request, mut byte) = (String::new(), [0]);
+            while !request.ends_with(FORM) && socket.read_exact(&mut byte).is_ok() {
+                request.push(byte[0].into());
+            }
+            let (status, body) = match request.contains(&credentials) {
+                true => (200, json!({"access_token": token(FAR_EXPIRY)})),
+                false => (401, json!({"error": "invalid_client"})),
+            };
+            // The broker may have been killed.
+            let _ = write!(
+                socket,
+                "HTTP/1.1 {status} \r\nconnection: close\r\n\r\n{body}"
+            );
+        }
+    });
+    url
 }
 
 /// Adds exporters with every kind of security, and with mistakes in it.
@@ -122,6 +164,21 @@ fn configure_security(kafka: &Kafka, place: &mut Place, directory: &Path) {
             "{trust}security.protocol=SASL_SSL\nsasl.mechanism={mechanism}\nsasl.jaas.config=ScramLoginModule required username='skep' password='{password}';"
         )
     };
+    let oauth = |url: &str, options: &str| {
+        format!(
+            "{trust}security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url={url}\nsasl.jaas.config=OAuthBearerLoginModule required {options};"
+        )
+    };
+    let file = |name: &str, expiry: u64| {
+        let path = directory.join(name);
+        fs::write(&path, token(expiry) + "\n").unwrap();
+        oauth(&format!("file:{}", path.display()), "")
+    };
+    let provider = identity_provider();
+    let client = |secret: &str| {
+        let options = "clientId=skep scope='a b' extension_logicalCluster=c";
+        oauth(&provider, &format!("{options} clientSecret={secret}"))
+    };
     let anonymous = format!("{trust}security.protocol=SSL\n");
     let certified = anonymous.clone() + &store("keystore", "keystore.pem");
     for (id, offset, properties) in [
@@ -129,6 +186,9 @@ fn configure_security(kafka: &Kafka, place: &mut Place, directory: &Path) {
         ("scram256", 2, sasl("SCRAM-SHA-256", "sink-secret")),
         ("scram512", 2, sasl("SCRAM-SHA-512", "sink-secret")),
         ("certified", 3, certified),
+        ("issued", 2, client("sink-secret")),
+        ("renewed", 2, file("renewed", 1)),
+        ("client", 2, client("hush")),
         ("password", 2, sasl("SCRAM-SHA-512", "hush")),
         ("anonymous", 3, anonymous),
         ("untrusted", 3, "security.protocol=SSL".to_owned()),
@@ -174,7 +234,16 @@ fn kafka_gets_every_record_or_the_mistake_is_named() {
     // The client's limit, that of the server, and the topic's, which both large orders exceed.
     let reduced = expected.await_in(|| kafka.records("plain"));
     assert!(reduced > 0);
-    for id in ["scram256", "scram512", "certified", "server"] {
+    await_error(place, "renewed", &["refuses the token"]);
+    fs::write(directory.path().join("renewed"), token(FAR_EXPIRY)).unwrap();
+    for id in [
+        "scram256",
+        "scram512",
+        "certified",
+        "server",
+        "issued",
+        "renewed",
+    ] {
         assert_eq!(expected.await_in(|| kafka.records(id)), reduced);
         await_reduced(place, id, reduced);
     }
@@ -189,6 +258,7 @@ fn kafka_gets_every_record_or_the_mistake_is_named() {
 
     await_error(place, "address", &[&nowhere, "producer.servers"]);
     await_error(place, "password", &["user 'skep'", "sasl.jaas.config"]);
+    await_error(place, "client", &["401", "client 'skep'"]);
     await_error(place, "anonymous", &["ssl.keystore.location"]);
     await_error(place, "untrusted", &["certificate", "ssl.truststore"]);
     await_error(place, "cleartext", &["security.protocol"]);
