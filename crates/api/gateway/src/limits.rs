@@ -386,3 +386,6 @@ pub const NEAR_MATCH_CHARS_MAX: usize = 128;
 /// How often a poll asks a partition again because all its jobs lacked a secret. Each raises
 /// incidents, and the next poll continues.
 pub(crate) const WITHHELD_ROUNDS_MAX: u32 = 16;
+
+/// A partition that takes this long to refuse a command for overload has kept it in its queue.
+pub const LATE_REFUSAL: Duration = Duration::from_millis(250);

@@ -10,7 +10,8 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::failure::Failure;
 use crate::limits::{
-    HELD_BACK_PAUSE, SAME_PARTITION_PAUSE, UNKNOWN_RESOURCE_PAUSE, UNKNOWN_RESOURCE_RETRIES,
+    HELD_BACK_PAUSE, LATE_REFUSAL, SAME_PARTITION_PAUSE, UNKNOWN_RESOURCE_PAUSE,
+    UNKNOWN_RESOURCE_RETRIES,
 };
 use crate::routing;
 
@@ -176,8 +177,13 @@ async fn in_turn(
     topology.require_primary()?;
     let mut causes = Vec::new();
     for partition in routing::candidates(&topology, start) {
+        let sent = Instant::now();
         match timeout_at(deadline, brokers.execute(partition, command)).await {
             Ok(Ok(answer)) => return Ok((partition, answer)),
+            // The delays of several full queues must not add up.
+            Ok(Err(error)) if error.is_overload() && sent.elapsed() >= LATE_REFUSAL => {
+                return Err(error.into());
+            }
             Ok(Err(error)) if may_go_elsewhere(&error) => causes.push(error),
             Ok(Err(error)) => return Err(Failure::from(error)),
             // The command may have been executed: no other partition must execute it again.

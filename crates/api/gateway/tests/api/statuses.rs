@@ -384,6 +384,22 @@ async fn a_request_beyond_the_message_size_is_resource_exhausted() {
 }
 
 #[tokio::test]
+async fn start_that_was_refused_after_waiting_goes_to_no_other_partition() {
+    let brokers = Fake::slow(3, |_, _| {
+        Box::pin(async {
+            tokio::time::sleep(Duration::from_millis(300)).await;
+            let message = BrokerError::OVERLOAD.to_owned();
+            Err(BrokerError::ResourceExhausted { message })
+        })
+    });
+    let mut served = start(std::sync::Arc::clone(&brokers)).await;
+    let request = CreateProcessInstanceRequest::default();
+    let refused = served.client.create_process_instance(request).await;
+    assert_eq!(refused.unwrap_err().code(), Code::ResourceExhausted);
+    assert_eq!(brokers.seen().len(), 1);
+}
+
+#[tokio::test]
 async fn an_answer_of_the_wrong_kind_is_internal_and_not_unknown() {
     let mut served = start(Fake::new(1, |_, _| batch(Vec::new()))).await;
     let status = served
