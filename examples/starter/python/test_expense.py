@@ -1,7 +1,9 @@
-"""Plays the process through on a running broker, with the real worker."""
+"""Plays the process through on a broker of its own, with the real worker."""
 
 import asyncio
 import json
+import os
+import subprocess
 import unittest
 from pathlib import Path
 
@@ -12,6 +14,18 @@ from worker import work
 
 MODELS = Path(__file__).parent / "models"
 WAIT_MS = 30_000
+
+
+def setUpModule() -> None:
+    """Starts a broker on free ports, so that no other worker takes the jobs."""
+    command = ["skep", "dev", "--test", "--port", "0"]
+    broker = unittest.enterModuleContext(subprocess.Popen(command, stdout=subprocess.PIPE, text=True))
+    unittest.addModuleCleanup(broker.terminate)
+    for line in broker.stdout or []:
+        if line.strip().startswith("REST API"):
+            os.environ["CAMUNDA_REST_ADDRESS"] = line.split()[-1]
+            return
+    raise RuntimeError("The broker has not started")
 
 
 class ExpenseTest(unittest.IsolatedAsyncioTestCase):
@@ -36,8 +50,9 @@ class ExpenseTest(unittest.IsolatedAsyncioTestCase):
         await self.client.complete_user_task(tasks.items[0].user_task_key, data=result)
 
     async def result_of(self, instance: str) -> dict[str, object]:
-        ended = ConsistencyOptions(WAIT_MS, predicate=lambda found: found.state == "COMPLETED")
-        await self.client.get_process_instance(instance, consistency=ended)
+        ended = ConsistencyOptions(WAIT_MS, predicate=lambda it: it.end_date or it.has_incident)
+        found = await self.client.get_process_instance(instance, consistency=ended)
+        self.assertFalse(found.has_incident, "The instance has an incident")
         query = models.VariableSearchQuery.from_dict({"filter": {"scopeKey": instance}})
         variables = await self.client.search_variables(data=query)
         return {variable.name: json.loads(variable.value) for variable in variables.items}

@@ -11,8 +11,9 @@ async def pay_out(job: JobContext) -> dict[str, str]:
     """Returns the new variables. An exception fails the job, which is then retried."""
     claim = job.variables.to_dict()
     print(f"Paid {claim['amount']} for {claim['purpose']}", flush=True)
-    # A job can be delivered twice. Give its key to the bank, so that it pays only once.
-    return {"receipt": f"R-{job.job_key}"}
+    # A job can be delivered twice, and after a restore it has another key. So give the bank
+    # what identifies the claim, and it pays only once: the instance, or your own claim number.
+    return {"receipt": f"R-{job.process_instance_key}"}
 
 
 async def work() -> None:

@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use skep_admin::introduction::{ApiKind, Introduction};
 use skep_protocol::node_message::{JobWait, JobsFound, SiteRole};
 use skep_protocol::preview::Preview;
 use skep_protocol::{
@@ -57,6 +58,11 @@ pub trait Brokers: Send + Sync + 'static {
 
     /// The id in the cluster record, if this node has it.
     fn cluster_id(&self) -> Option<String> {
+        None
+    }
+
+    /// What the port of this API tells about the node's other ports.
+    fn introduction(&self, _api: ApiKind) -> Option<Introduction> {
         None
     }
 

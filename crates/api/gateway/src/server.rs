@@ -1,15 +1,17 @@
 //! The gRPC server: services, admission of calls, start and stop.
 
+use std::future::ready;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use http::HeaderMap;
+use skep_admin::introduction::{self, ApiKind};
 use skep_dispatch::Brokers;
 use skep_tls::{Accepted, Listener};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use tonic::Status;
+use tonic::{Request, Response, Status};
 use tracing::{debug, info, warn};
 
 use crate::access::Caller;
@@ -126,8 +128,20 @@ impl Services {
             }
             _ if let Some(status) = too_much => call.refuse(status),
             health::SERVICE => self.health.start(call),
+            introduction::SERVICE => call.unary(0, |_: Request<()>| ready(self.introduce())),
             _ => call.refuse(Status::unimplemented("The gateway has no such service")),
         }
+    }
+
+    fn introduce(&self) -> Result<Response<()>, Status> {
+        let own = self.gateway.brokers.introduction(ApiKind::Gateway);
+        let text = serde_json::json!(own).to_string();
+        let value = text.parse().expect("it is printable ASCII");
+        let mut response = Response::new(());
+        response
+            .metadata_mut()
+            .insert(introduction::METADATA, value);
+        Ok(response)
     }
 
     fn pass_gate<'a>(&'a self, call: Call<'a>, client: &Client) -> Running<'a> {

@@ -187,6 +187,7 @@ mod tests {
             policy: Arc::new(NewBroker),
             exposure: Exposure::of(|_| true),
             read_only: Vec::new(),
+            introduction: Arc::new(|_| None),
         };
         let request = Request::builder()
             .method(method)

@@ -18,6 +18,7 @@ pub mod diverged;
 mod error;
 pub mod exporters;
 pub mod instances;
+pub mod introduction;
 pub mod layout;
 pub mod members;
 mod operations;

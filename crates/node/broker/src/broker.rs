@@ -480,6 +480,7 @@ fn open_fence(
 ) -> Result<Arc<FenceFile>, BrokerError> {
     if config.is_drill {
         router.local.raise_fence(drill::NO_FENCE);
+        router.local.introducer.set_drill();
     }
     let opened = FenceFile::open(&router.local, data.path()).map(Arc::new);
     opened.map_err(|error| BrokerError::DataDirectory(error.to_string()))

@@ -8,12 +8,14 @@ use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
+use skep_admin::introduction::ApiKind;
 use skep_auth::{AllowedHosts, AuthError, Authenticator};
 use skep_cluster::router::Router;
 use skep_config::{
     Access, GatewayListenConfig, HttpConfig, ManagementConfig, SecretStoreConfig, ServerPort,
     TlsConfig,
 };
+use skep_dispatch::Brokers as _;
 use skep_gateway::{
     CallStats, Client, DirectoryFeed, GatewayConfig, LongPollingConfig, SecretStore, TenantLimits,
     rest_routes,
@@ -133,7 +135,9 @@ async fn protection(
 ) -> Result<Protection, AuthError> {
     let is_read_only =
         |one: &Endpoint| config.endpoints.access_if_included(one.name()) == Access::ReadOnly;
+    let router = Arc::clone(&monitor.router);
     Ok(Protection {
+        introduction: Arc::new(move |api| router.introduction(api)),
         operators: authenticator(config.authentication.as_ref(), &config.trusted_proxies).await?,
         has_authorizations: clients
             .is_some_and(|it| it.authentication.is_some() && it.security.checks.authorizations),
@@ -191,6 +195,11 @@ pub async fn serve_management(
     let given = (config.address, config.tls.as_ref());
     let (listener, bound) =
         listen_to_operators(network, (config, clients), given, monitor, certificates).await?;
+    let introducer = &monitor.router.local.introducer;
+    introducer.add(ApiKind::Management, bound.port(), config.tls.is_some());
+    if clients.is_some_and(|it| it.rest.as_ref().is_some_and(|rest| rest.with_management)) {
+        introducer.add(ApiKind::Rest, bound.port(), config.tls.is_some());
+    }
     serve(listener, api.clone());
     if let Some(HttpConfig { address, tls }) = &config.also {
         match listen_to_operators(
@@ -318,6 +327,8 @@ async fn serve_gateway(
         config.tls.as_ref(),
         config.authentication.as_ref(),
     );
+    let introducer = &brokers.local.introducer;
+    introducer.add(ApiKind::Gateway, bound.port(), config.tls.is_some());
     let stopped = shutdown::requested(stopped.clone());
     let server = skep_gateway::serve(listener, gateway, brokers, stopped);
     servers.push(tokio::spawn(server));
@@ -392,6 +403,8 @@ async fn serve_rest(
     .behind(&config.security.trusted_proxies);
     let (tls, clients) = (rest.tls.as_ref(), config.authentication.as_ref());
     report::port("REST API", bound, tls, clients);
+    let introducer = &monitor.router.local.introducer;
+    introducer.add(ApiKind::Rest, bound.port(), tls.is_some());
     let ip = management.address.ip();
     let authorities = |tls: Option<&TlsConfig>| tls?.client_authorities.clone();
     let port = RestPort {

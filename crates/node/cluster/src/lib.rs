@@ -11,6 +11,7 @@ pub mod exporters;
 mod feature_level;
 pub mod fence;
 pub mod identity_gate;
+pub mod introduction;
 pub mod job_delivery;
 mod job_waits;
 pub mod layout;

@@ -68,6 +68,8 @@ pub struct LocalPartitions {
     pub capacity: Arc<Capacity>,
     /// What the monitor has observed.
     pub observations: Observations,
+    /// What the node's ports tell about each other.
+    pub introducer: crate::introduction::Introducer,
     pub(crate) remote_waits: RemoteWaits,
     /// The commands that other nodes can withdraw.
     pub(crate) remote_commands: RemoteWaits,
@@ -97,6 +99,7 @@ impl LocalPartitions {
             capacity: Capacity::new(node.budget),
             node,
             observations: Observations::default(),
+            introducer: Default::default(),
             rights: RightsCache::default(),
             waits_sent: Semaphore::new(WAITS_SENT_MAX),
             identity_gate: OnceLock::new(),

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use skep_admin::introduction::{ApiKind, Introduction};
 use skep_dispatch::{
     BrokerError, BrokerInfo, Brokers, JobWaits, JobsAvailable, Queries, QueryError, Topology,
     Withdrawal, feature_gate,
@@ -469,6 +470,10 @@ fn unanswered(error: RequestError) -> BrokerError {
 impl Brokers for Router {
     fn cluster_id(&self) -> Option<String> {
         self.nodes.ownership()?.cluster_id()
+    }
+
+    fn introduction(&self, api: ApiKind) -> Option<Introduction> {
+        Some(self.local.introducer.of(api, self.cluster_id()))
     }
 
     fn queries(&self) -> Option<&dyn Queries> {

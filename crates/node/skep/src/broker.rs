@@ -321,24 +321,27 @@ fn welcome(config: &BrokerConfig, listening: Listening, program: &str) -> String
 }
 
 fn next_commands(config: &BrokerConfig, listening: Listening, program: &str) -> String {
-    let to_gateway = match listening.gateway {
-        Some(gateway) if gateway.port() != 26_500 => format!(" --gateway {}", reachable(gateway)),
-        _ => String::new(),
-    };
-    let to_management = match listening.management {
-        management if management.port() != 9600 => {
-            format!(" --management http://{}", reachable(management))
-        }
-        _ => String::new(),
-    };
+    let has_usual_ports = listening.management.port() == 9600
+        && listening.gateway.is_none_or(|it| it.port() == 26_500)
+        && listening.rest.is_none_or(|it| it.port() == 8080);
     let mut text = String::new();
+    if !has_usual_ports {
+        let scheme = (config.management.tls.as_ref()).map_or("http", |_| "https");
+        let address = reachable(listening.management);
+        text.push_str(&format!("  export SKEP_ADDRESS={scheme}://{address}\n"));
+    }
     if listening.gateway.is_some() {
-        text.push_str(&format!("  {program} deploy FILE.bpmn{to_gateway}\n"));
-        text.push_str(&format!("  {program} start PROCESS_ID{to_gateway}\n"));
-        text.push_str(&format!("  {program} work JOB_TYPE{to_gateway}\n"));
+        for command in [
+            "init PROJECT",
+            "deploy FILE.bpmn",
+            "start PROCESS_ID",
+            "work JOB_TYPE",
+        ] {
+            text.push_str(&format!("  {program} {command}\n"));
+        }
     }
     if config.backup.enabled && config.backup.store.is_some() {
-        text.push_str(&format!("  {program} backup take{to_management}\n"));
+        text.push_str(&format!("  {program} backup take\n"));
     }
     text
 }
@@ -472,7 +475,7 @@ mod tests {
         );
         assert!(text.contains("127.0.0.1:26500"), "{text}");
         assert!(text.contains("http://127.0.0.1:9600"), "{text}");
-        assert!(!text.contains("--gateway"), "{text}");
+        assert!(!text.contains("SKEP_ADDRESS"), "{text}");
         assert!(!text.contains("backup take"), "there is no store: {text}");
     }
 
@@ -498,12 +501,9 @@ mod tests {
             ("ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH", "/backups"),
         ]);
         let text = welcome(&config, listening("0.0.0.0:1", "127.0.0.2:2"), "bin/skep");
+        assert!(text.contains("bin/skep start PROCESS_ID\n"), "{text}");
         assert!(
-            text.contains("bin/skep start PROCESS_ID --gateway 127.0.0.1:1\n"),
-            "{text}"
-        );
-        assert!(
-            text.contains("backup take --management http://127.0.0.2:2\n"),
+            text.contains("export SKEP_ADDRESS=http://127.0.0.2:2\n"),
             "{text}"
         );
         assert!(text.contains("/backups"), "{text}");

@@ -17,16 +17,17 @@ use crate::identity::IdentityCommand;
 use crate::import::ImportCommand;
 use crate::init::InitArguments;
 use crate::instances::{
-    BackoffCommand, ChangeArguments, DeleteCommand, IncidentsArguments, InstanceArguments,
-    InstancesArguments, JobsArguments, MessagesArguments, MigrateArguments, ProcessesArguments,
-    SetArguments, TasksArguments, TimersCommand, VariablesArguments, WorkersArguments,
+    BackoffCommand, ChangeArguments, DefinitionsArguments, DeleteCommand, IncidentsArguments,
+    InstanceArguments, InstancesArguments, JobsArguments, MessagesArguments, MigrateArguments,
+    ProcessesArguments, SetArguments, TasksArguments, TimersCommand, VariablesArguments,
+    WorkersArguments,
 };
 use crate::restore::{RestoreArguments, RestoreChoice, restore_choice};
 use crate::standby::StandbyArguments;
 
 /// A workflow broker that Zeebe's clients use unmodified, with backup and restore at its heart.
 #[derive(Debug, Parser)]
-#[command(name = "skep", version = VERSION, after_help = AFTER_HELP)]
+#[command(name = "skep", version = VERSION)]
 pub struct Cli {
     /// What to do.
     #[command(subcommand)]
@@ -35,22 +36,6 @@ pub struct Cli {
 
 /// The version, with the commit that it was built from where that is known.
 const VERSION: &str = env!("SKEP_VERSION");
-
-const AFTER_HELP: &str = "\
-Examples:
-  skep init my-project                       write a project with a process, a worker and a test
-  skep dev                                   run a broker for development, without configuration
-  skep broker                                run a broker with your configuration
-  skep deploy order.bpmn                     deploy a process
-  skep start order --variables '{\"id\": 1}'   start an instance
-  skep work payment                          work on jobs of a type
-  skep instances orderId=4711                find instances
-  skep incidents                             list incidents by cause
-  skep tasks                                 list user tasks
-  skep backup take                           take a backup while everything keeps running
-  skep restore                               rebuild an empty data directory from the newest state
-
-Exit codes: docs/reference/exit-codes.md. Configuration: config/application.yaml and the environment.";
 
 /// What to do.
 #[derive(Debug, Subcommand)]
@@ -110,7 +95,11 @@ pub enum Command {
     Evaluate(EvaluateArguments),
     /// List deployed processes, with the number of their running instances.
     Processes(ProcessesArguments),
-    /// List user tasks, the newest first, or complete one.
+    /// List the deployed versions of decisions, the newest first.
+    Decisions(DefinitionsArguments),
+    /// List the deployed versions of forms, the newest first.
+    Forms(DefinitionsArguments),
+    /// List user tasks, the newest first.
     #[command(after_help = TASKS_HELP)]
     Tasks(TasksArguments),
     /// List process instances, the newest first.
@@ -118,7 +107,7 @@ pub enum Command {
     Instances(InstancesArguments),
     /// Show an instance as a tree, with what each of its elements waits for.
     Instance(InstanceArguments),
-    /// Show open incidents by cause, or retry them.
+    /// Show open incidents by cause.
     #[command(after_help = INCIDENTS_HELP)]
     Incidents(IncidentsArguments),
     /// List jobs, the newest first.
@@ -310,9 +299,9 @@ pub struct DevArguments {
     /// Address to listen on; 0.0.0.0 accepts connections from the network [default: 127.0.0.1]
     #[arg(long, value_name = "IP")]
     pub host: Option<std::net::IpAddr>,
-    /// Port of the console and the REST API; gRPC and the management API use the next two [default:
-    /// 8080, with 26500 and 9600]
-    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..=65_533))]
+    /// Port of the console and the REST API; gRPC and the management API use the next two. With
+    /// --test, 0 takes any free ports [default: 8080, with 26500 and 9600]
+    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(0..=65_533))]
     pub port: Option<u16>,
     /// Restore first: now for the newest state, a time as for restore --to, or a backup given by its
     /// id or latest; the data folder must be empty
@@ -443,6 +432,9 @@ pub struct StatusArguments {
     /// Print JSON, with all fields
     #[arg(long)]
     pub json: bool,
+    /// Management API of a broker
+    #[arg(long, value_name = "URL", default_value = crate::restore::MANAGEMENT, env = "SKEP_MANAGEMENT")]
+    pub management: String,
     #[command(flatten)]
     pub gateway: GatewayArguments,
 }

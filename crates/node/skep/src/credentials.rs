@@ -99,6 +99,7 @@ async fn fetch(
         name: "identity provider",
         option: "--authorization-server",
         example: "https://idp.example.org/token",
+        is_cluster: false,
     };
     let caller = Caller::new(server, provider, tls)?;
     let kind = "application/x-www-form-urlencoded";

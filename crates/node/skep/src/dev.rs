@@ -2,8 +2,11 @@
 //!
 //! The user's configuration also applies here; `skep broker` uses Zeebe's defaults.
 
+use std::io;
+use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 
+use skep_broker::BrokerError;
 use skep_config::{BackupConfig, BackupStoreConfig, BrokerConfig};
 use skep_data_dir::Hold;
 
@@ -72,7 +75,11 @@ pub async fn run(arguments: DevArguments) -> Result<(), Failure> {
         None => storage_presets(&arguments.directory),
     };
     presets.extend(host_presets(&arguments));
-    presets.extend(arguments.port.into_iter().flat_map(port_presets));
+    let ports = match arguments.port {
+        Some(0) => Some(free_ports(&arguments)?),
+        port => port.map(|port| [port, port + 1, port + 2]),
+    };
+    presets.extend(ports.into_iter().flat_map(port_presets));
     let file = arguments.config.config.as_deref();
     let mut configuration = configuration::of_developer(file, &presets)?;
     if let Some(folder) = &temporary {
@@ -113,7 +120,11 @@ None => configuration = preset,
             crate::backup::await_first_backup(&config).await;
         }
     };
-    let ended = broker::run_configured(configuration, first, before_stop).await;
+    crate::logging::be_quiet();
+    let ended = match require_ports(&mut configuration.read) {
+        Ok(()) => broker::run_configured(configuration, first, before_stop).await,
+        Err(failure) => Err(failure),
+    };
     ended.map_err(
         |failure| match failure.to_string().starts_with("listen on ") {
             true => Failure::new(
@@ -160,13 +171,66 @@ fn continuous_presets(config: &BackupConfig) -> Vec<Preset> {
     presets
 }
 
-fn port_presets(port: u16) -> [Preset; 3] {
+fn port_presets([rest, gateway, management]: [u16; 3]) -> [Preset; 3] {
     [
-        ("server.port", 0),
-        ("zeebe.broker.gateway.network.port", 1),
-        ("management.server.port", 2),
+        ("server.port", rest),
+        ("zeebe.broker.gateway.network.port", gateway),
+        ("management.server.port", management),
     ]
-    .map(|(key, offset)| Preset::always(key, (port + offset).to_string()))
+    .map(|(key, port)| Preset::always(key, port.to_string()))
+}
+
+/// Three ports that the system has chosen.
+fn free_ports(arguments: &DevArguments) -> Result<[u16; 3], Failure> {
+    if !arguments.test {
+        // A broker starts again after an in-place restore, and would then have other ports.
+        return Err(Failure::new(
+            Code::Usage,
+            "--port 0 needs --test. Name a port instead",
+        ));
+    }
+    let host = arguments.host.unwrap_or(Ipv4Addr::LOCALHOST.into());
+    let find = || -> io::Result<[u16; 3]> {
+        let bind = || TcpListener::bind((host, 0));
+        let [first, second, third] = [bind()?, bind()?, bind()?];
+        let port = |listener: &TcpListener| listener.local_addr().map(|it| it.port());
+        Ok([port(&first)?, port(&second)?, port(&third)?])
+    };
+    find().map_err(|error| Failure::new(Code::Start, format!("listen on {host}: {error}")))
+}
+
+/// Fails before anything is started or restored if another program has one of the ports. Unlike
+/// `skep broker`, this does not go on without the REST API.
+fn require_ports(config: &mut BrokerConfig) -> Result<(), Failure> {
+    let mut ports = vec![(
+        config.management.address,
+        "management API",
+        "MANAGEMENT_SERVER_PORT",
+    )];
+    if let Some(gateway) = &mut config.gateway {
+        ports.push((
+            gateway.address,
+            "gateway",
+            "ZEEBE_BROKER_GATEWAY_NETWORK_PORT",
+        ));
+        if let Some(rest) = gateway.rest.as_mut().filter(|it| !it.with_management) {
+            rest.chosen = true;
+            ports.push((rest.address, "REST API", "SERVER_PORT"));
+        }
+    }
+    // The error about the data directory says more: this broker is running already.
+    if Hold::is_taken(&config.data.directory) {
+        return Ok(());
+    }
+    for (address, what, variable) in ports {
+        TcpListener::bind(address).map_err(|source| BrokerError::Listen {
+            address,
+            what,
+            source,
+            variable,
+        })?;
+    }
+    Ok(())
 }
 
 /// Puts the data directory and the backup store into a folder, unless they are configured.

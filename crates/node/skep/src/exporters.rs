@@ -14,7 +14,7 @@ use skep_config::ExporterConfig;
 use crate::cli::TlsArguments;
 use crate::failure::{Code, Failure};
 use crate::http::Management;
-use crate::instances::{ConsentArguments, is_consented};
+use crate::instances::{ConsentArguments, GuardArguments, is_consented};
 use crate::restore::{MANAGEMENT, RestoreChoice, restore_time};
 use crate::text::{counted, line};
 use crate::{output, table};
@@ -53,6 +53,9 @@ enum ExportersCommand {
         /// The exporter's id
         #[arg(value_parser = exporter_id)]
         id: String,
+        /// Check it, but change nothing
+        #[arg(long)]
+        dry_run: bool,
         #[command(flatten)]
         consent: ConsentArguments,
     },
@@ -67,6 +70,8 @@ enum ExportersCommand {
         /// The exporter's id
         #[arg(value_parser = exporter_id)]
         id: String,
+        #[command(flatten)]
+        guard: GuardArguments,
     },
     /// Stop reporting the gaps that an exporter lists now. Later gaps are reported.
     Acknowledge {
@@ -128,9 +133,16 @@ pub async fn run(arguments: ExportersArguments) -> Result<(), Failure> {
                 },
             );
         }
-        C::Disable { id, consent } => {
+        C::Disable {
+            id,
+            dry_run,
+            consent,
+        } => {
             let check = format!("/{id}/disable?dryRun=true");
             call::<Value>(&api, Method::POST, &check, None).await?;
+            if *dry_run {
+                return print(&Value::Null, &format!("Would disable exporter {id}"));
+            }
             let question = format!(
                 "No records will be kept for '{id}'; it can later catch up only from the log archive. Disable it?"
             );
@@ -149,7 +161,14 @@ pub async fn run(arguments: ExportersArguments) -> Result<(), Failure> {
             acknowledged = text;
             (Method::POST, id, "/acknowledge", Some(body), &*acknowledged)
         }
-        C::Delete { id } => (Method::DELETE, id, "", None, "deleted."),
+        C::Delete { id, guard } => {
+            // The request names the cluster before the question.
+            list(&api).await?;
+            if !guard.allow(&format!("Forget exporter {id}"))? {
+                return Ok(());
+            }
+            (Method::DELETE, id, "", None, "deleted.")
+        }
         C::Replay { id, from: None, .. } => {
             (Method::DELETE, id, "/replay", None, "replay cancelled.")
         }

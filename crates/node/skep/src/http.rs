@@ -1,5 +1,6 @@
 //! HTTP calls to the management API, the REST API and an identity provider.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -37,6 +38,7 @@ impl Management {
             name: "management API",
             option: hint,
             example: "http://127.0.0.1:9600",
+            is_cluster: true,
         };
         let caller = Caller::new(address, server, tls)?;
         caller
@@ -76,6 +78,8 @@ pub struct Server {
     pub option: &'static str,
     /// An address that it could have.
     pub example: &'static str,
+    /// Whether it is an API of the cluster.
+    pub is_cluster: bool,
 }
 
 /// A client for one HTTP server.
@@ -94,9 +98,18 @@ pub fn has_lacked_history() -> bool {
     INCOMPLETE.is_completed()
 }
 
+/// Whether the cluster is still to be named.
+static NAMES_CLUSTER: AtomicBool = AtomicBool::new(false);
+
+/// Has the first request to a cluster print its address, for a command that destroys something.
+pub fn name_the_cluster() {
+    NAMES_CLUSTER.store(true, Ordering::Relaxed);
+}
+
 impl Caller {
     /// A client for the server at `address`.
     pub fn new(address: &str, server: Server, tls: &TlsArguments) -> Result<Caller, Failure> {
+        crate::address::require_known(address)?;
         let address = match address.contains("://") {
             true => address.strip_suffix('/').unwrap_or(address).to_owned(),
             false => format!("http://{address}"),
@@ -143,6 +156,9 @@ impl Caller {
         path: &str,
         body: Option<(&'static str, String)>,
     ) -> Result<(StatusCode, Bytes), Failure> {
+        if self.server.is_cluster && NAMES_CLUSTER.swap(false, Ordering::Relaxed) {
+            eprintln!("Cluster: {}", crate::text::line(&self.shown_address()));
+        }
         let mut request = Request::builder()
             .method(method)
             .uri(format!("{}{path}", self.address))
@@ -169,6 +185,18 @@ impl Caller {
                 Ok((response.status(), response.into_body()))
             }
             Err(error) => Err(self.unreachable(&dialler::explain(&error))),
+        }
+    }
+
+    /// The address without a user and password.
+    fn shown_address(&self) -> String {
+        match self
+            .address
+            .split_once("://")
+            .zip(self.address.rsplit_once('@'))
+        {
+            Some(((scheme, _), (_, rest))) => format!("{scheme}://{rest}"),
+            None => self.address.clone(),
         }
     }
 

@@ -5,6 +5,7 @@
 
 use std::io::IsTerminal;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::{env, fmt};
 
 use tracing::field::Field;
@@ -53,14 +54,29 @@ pub fn begin() -> (LogFormat, Arc<LogLevels>) {
 /// Starts logging for a command that a person runs: plain sentences, unless JSON is selected.
 pub fn begin_plain() {
     match settings() {
-        (LogFormat::Json, _) => _ = begin(),
-        (LogFormat::Text, directives) => tracing_subscriber::fmt()
+        (LogFormat::Json, _) if !crate::output::prints_only_results() => _ = begin(),
+        (_, directives) => tracing_subscriber::fmt()
             .with_env_filter(log_levels::filter(&directives))
             .log_internal_errors(false)
             .event_format(Plain)
+            .with_writer(output)
             .init(),
     }
 }
+
+fn output() -> Box<dyn std::io::Write> {
+    match crate::output::prints_only_results() {
+        true => Box::new(std::io::stderr()),
+        false => Box::new(std::io::stdout()),
+    }
+}
+
+/// Makes the default level that of `skep dev`: warnings, and the start, stop and restore.
+pub fn be_quiet() {
+    IS_QUIET.store(true, Ordering::Relaxed);
+}
+
+static IS_QUIET: AtomicBool = AtomicBool::new(false);
 
 /// An event without its time, level and module.
 struct Plain;
@@ -96,10 +112,12 @@ fn settings() -> (LogFormat, String) {
         env::var("ZEEBE_LOG_APPENDER").ok().as_deref(),
         env::var("SKEP_LOG_FORMAT").ok().as_deref(),
     );
-    let directives = directives_of(
-        env::var("RUST_LOG").ok().as_deref(),
-        env::var("ZEEBE_LOG_LEVEL").ok().as_deref(),
-    );
+    let directives = match [env::var("RUST_LOG").ok(), env::var("ZEEBE_LOG_LEVEL").ok()] {
+        [None, None] if IS_QUIET.load(Ordering::Relaxed) && format == LogFormat::Text => {
+            "warn,openraft=error,skep::broker=info,skep::restore=info".to_owned()
+        }
+        [modules, level] => directives_of(modules.as_deref(), level.as_deref()),
+    };
     (format, directives)
 }
 

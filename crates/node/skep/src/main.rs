@@ -15,6 +15,7 @@
     reason = "it panics when nobody reads on; `output` does not"
 )]
 
+mod address;
 mod again;
 mod backup;
 mod broker;
@@ -29,6 +30,7 @@ mod evaluate;
 mod exporters;
 mod failure;
 mod gateway;
+mod grammar;
 mod http;
 mod identity;
 mod import;
@@ -51,16 +53,16 @@ mod variables;
 
 use std::process::ExitCode;
 
-use crate::cli::{Cli, Command};
+use crate::cli::Command;
 use crate::failure::{Code, Failure};
 
 fn main() -> ExitCode {
-    let cli = match usage::parse(std::env::args_os()) {
-        Ok(cli) => cli,
+    let line = match usage::parse(std::env::args_os()) {
+        Ok(line) => line,
         Err(error) => return usage::report(error),
     };
     skep_broker::raise_open_file_limit();
-    match run(cli) {
+    match run(&line) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             failure.report();
@@ -69,12 +71,12 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(cli: Cli) -> Result<(), Failure> {
+fn run(line: &usage::Line) -> Result<(), Failure> {
     let runtime = tokio::runtime::Runtime::new().map_err(|error| {
         Failure::new(Code::Internal, format!("start the async runtime: {error}"))
     })?;
     let result = runtime.block_on(async {
-        match cli.command {
+        match line.prepare().await?.command {
             Command::Init(arguments) => init::run(&arguments),
             Command::Broker(arguments) => broker::run(arguments).await,
             Command::Dev(arguments) => dev::run(arguments).await,
@@ -99,6 +101,8 @@ fn run(cli: Cli) -> Result<(), Failure> {
             Command::Feel(arguments) => evaluate::expression(&arguments).await,
             Command::Evaluate(arguments) => evaluate::decision(&arguments).await,
             Command::Processes(arguments) => instances::processes(&arguments).await,
+            Command::Decisions(arguments) => instances::decisions(&arguments).await,
+            Command::Forms(arguments) => instances::forms(&arguments).await,
             Command::Tasks(arguments) => instances::tasks(&arguments).await,
             Command::Instances(arguments) => instances::instances(&arguments).await,
             Command::Instance(arguments) => instances::instance(&arguments).await,

@@ -5,17 +5,15 @@ mod reference;
 
 use std::path::Path;
 
-use clap::CommandFactory;
 use clap_complete::Shell;
 
-use crate::cli::Cli;
 use crate::failure::{Code, Failure};
-use crate::output;
+use crate::{grammar, output};
 
 /// Prints the completion script for a shell.
 pub fn completions(shell: Shell) -> Result<(), Failure> {
     let mut script = Vec::new();
-    clap_complete::generate(shell, &mut Cli::command(), "skep", &mut script);
+    clap_complete::generate(shell, &mut grammar::command(), "skep", &mut script);
     print(&script)
 }
 
@@ -23,12 +21,12 @@ pub fn completions(shell: Shell) -> Result<(), Failure> {
 pub fn man(directory: Option<&Path>) -> Result<(), Failure> {
     let Some(directory) = directory else {
         let mut page = Vec::new();
-        let rendered = clap_mangen::Man::new(Cli::command()).render(&mut page);
+        let rendered = clap_mangen::Man::new(grammar::command()).render(&mut page);
         rendered.expect("memory can be written");
         return print(&page);
     };
     let written = std::fs::create_dir_all(directory)
-        .and_then(|()| clap_mangen::generate_to(Cli::command(), directory));
+        .and_then(|()| clap_mangen::generate_to(grammar::command(), directory));
     written.map_err(|error| {
         let text = format!("write manual pages into {}: {error}", directory.display());
         Failure::new(Code::Usage, text)

@@ -218,7 +218,12 @@ pub async fn restore_configured(
         );
     }
     report::say(&restored, config, &request);
-    Ok(())
+    crate::output::result(&serde_json::json!({
+        "dryRun": dry_run,
+        "directory": config.data.directory.display().to_string(),
+        "backupId": restored.point.backup,
+        "notes": restored.notes,
+    }))
 }
 
 fn stopped_at_once() -> Failure {

@@ -1,6 +1,5 @@
 //! `skep restore cluster`, `undo` and `discard-previous`: clients of the management API.
 
-use std::env;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -21,7 +20,7 @@ use crate::failure::{Code, Failure};
 use crate::http::Management;
 use crate::instances::is_consented;
 use crate::interrupt::Interrupts;
-use crate::restore::{ClusterArguments, MANAGEMENT, PointArguments, RestoreChoice};
+use crate::restore::{ClusterArguments, PointArguments, RestoreChoice};
 use crate::{output, standby, text};
 
 const RESTORE: &str = "/v2/restore";
@@ -138,6 +137,7 @@ impl Cluster {
             ))?;
         }
         if self.arguments.dry_run {
+            output::result(&json!({"dryRun": true, "plan": preview}))?;
             return output::print_line(format_args!("Dry run: nothing was changed."))
                 .map(|()| false);
         }
@@ -167,7 +167,9 @@ impl Cluster {
             target(&preview.back_to),
             HumanBytes(kept_bytes),
         ))?;
-        Ok(true)
+        let result =
+            json!({"dryRun": false, "plan": preview, "restoreId": id, "previousBytes": kept_bytes});
+        output::result(&result).map(|()| true)
     }
 
     /// Waits until all brokers run with the restored data; returns the size of the previous data.
@@ -231,7 +233,9 @@ impl Cluster {
         for kept in &wanted {
             output::print_line(format_args!("{}", kept_line(kept)))?;
         }
+        let result = json!({"dryRun": self.arguments.dry_run, "previous": wanted});
         if self.arguments.dry_run {
+            output::result(&result)?;
             return output::print_line(format_args!("Dry run: nothing was deleted."));
         }
         let question = "Delete it? Then these restores cannot be undone.";
@@ -242,6 +246,7 @@ impl Cluster {
             let path = format!("{KEPT}/{}", kept.restore_id);
             self.call::<()>(Method::DELETE, &path, None).await?;
         }
+        output::result(&result)?;
         output::print_line(format_args!("Deleted."))
     }
 }
@@ -257,19 +262,11 @@ pub struct StatusDetails {
     pub cluster: Option<ClusterStatus>,
 }
 
-/// The data that restores have kept, and the recovery status, if a management API beside the gateway
-/// answers at once. The status may then take as long as the timeout of the backup store. A site that
+/// The data that restores have kept, and the recovery status, if the management API answers at once.
+/// The status may then take as long as the timeout of the backup store. A site that
 /// is not the primary has its lag and problems instead.
-pub async fn status_details(gateway: &str, tls: &TlsArguments, is_primary: bool) -> StatusDetails {
-    let host = gateway.rsplit("//").next().unwrap_or_default();
-    let is_here = ["127.0.0.1", "localhost", "[::1]"];
-    let is_here = is_here.iter().any(|own| host.starts_with(own));
-    let address = match env::var("SKEP_MANAGEMENT") {
-        Ok(address) => address,
-        Err(_) if is_here => MANAGEMENT.to_owned(),
-        Err(_) => return StatusDetails::default(),
-    };
-    let Ok(management) = Management::new(&address, tls) else {
+pub async fn status_details(address: &str, tls: &TlsArguments, is_primary: bool) -> StatusDetails {
+    let Ok(management) = Management::new(address, tls) else {
         return StatusDetails::default();
     };
     if !is_primary {
@@ -280,7 +277,7 @@ pub async fn status_details(gateway: &str, tls: &TlsArguments, is_primary: bool)
         };
     }
     let answer = timeout(STATUS_TIMEOUT, management.call(Method::GET, KEPT, None)).await;
-    let (Ok(Ok((_, body))), Ok(api)) = (answer, Api::new(&address, tls)) else {
+    let (Ok(Ok((_, body))), Ok(api)) = (answer, Api::new(address, tls)) else {
         return StatusDetails::default();
     };
     let kept: Vec<PreviousData> = serde_json::from_slice(&body).unwrap_or_default();

@@ -12,17 +12,68 @@ use std::process::ExitCode;
 
 use clap::error::{ContextValue, ErrorKind};
 use clap::parser::ValueSource;
-use clap::{ArgMatches, Command, CommandFactory, Error, FromArgMatches};
+use clap::{Arg, ArgMatches, Command, Error, FromArgMatches};
 
 use crate::cli::Cli;
-use crate::text;
+use crate::failure::{Code, Failure};
+use crate::{address, grammar, http, output, text};
 
-/// Parses the arguments, of which the first is the program's name.
-pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli, Error> {
-    let mut command = Cli::command();
-    let matches = command.try_get_matches_from_mut(arguments)?;
+/// A valid command line.
+pub struct Line {
+    /// With the released spelling of its command.
+    words: Vec<OsString>,
+}
+
+/// Checks the arguments, of which the first is the program's name.
+pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Line, Error> {
+    let mut command = grammar::abridged(grammar::command());
+    let mut words = Vec::from_iter(arguments);
+    grammar::complete(&command, &mut words);
+    if words.get(1).is_some_and(|it| it == grammar::CONNECTION) {
+        words.insert(2, "--help".into());
+    }
+    let matches = command.try_get_matches_from_mut(&words)?;
     refuse_empty(&command, &matches)?;
-    Cli::from_arg_matches(&matches)
+    grammar::respell(&mut words);
+    Ok(Line { words })
+}
+
+impl Line {
+    /// Applies the options that all commands share, and returns the command.
+    pub async fn prepare(&self) -> Result<Cli, Failure> {
+        let wrong = |error: Error| Failure::new(Code::Usage, error.to_string());
+        let mut program = grammar::released();
+        let all = program.try_get_matches_from_mut(&self.words);
+        let all = all.map_err(wrong)?;
+        let (mut command, mut matches, mut path) = (&program, &all, Vec::new());
+        while let Some((name, below)) = matches.subcommand() {
+            command = command.find_subcommand(name).expect("it has matched");
+            matches = below;
+            path.push(name);
+        }
+        if grammar::has_result(&path.join(" ")) && matches.get_flag(grammar::JSON) {
+            output::print_only_results();
+        }
+        if command.get_arguments().any(|it| it.get_id() == "yes") {
+            http::name_the_cluster();
+        }
+        let addresses = address::choose(command, matches).await;
+        self.with_addresses(&addresses).map_err(wrong)
+    }
+
+    /// The command, with these values for options that were not given.
+    pub fn with_addresses(&self, addresses: &[(&str, String)]) -> Result<Cli, Error> {
+        let mut program = grammar::released();
+        for (id, address) in addresses {
+            let address: &'static str = address.clone().leak();
+            let replace = |option: Arg| match option.get_id() == id {
+                true => option.env(None).default_value(address),
+                false => option,
+            };
+            program = grammar::everywhere(program, &|command| command.mut_args(replace));
+        }
+        Cli::from_arg_matches(&program.try_get_matches_from(&self.words)?)
+    }
 }
 
 fn refuse_empty(command: &Command, matches: &ArgMatches) -> Result<(), Error> {
@@ -104,6 +155,7 @@ mod tests {
         for words in [
             &["cancel", "order", ""][..],
             &["start", "order", "--variables", ""],
+            &["instances", "cancel", "order", "--address", ""],
             &["start", "order", "--business-id", " "],
             &["publish", "paid", "--correlation-key="],
             &["incidents", "retry", "--cause", "x", "--process", ""],

@@ -59,7 +59,8 @@ impl ReplicaThread {
 
 /// The clocks behind the time of batches.
 struct Clocks {
-    began: Instant,
+    /// By the boot clock, so that the time in which the machine has slept is no jump.
+    began: Duration,
     wall: Arc<ClusterClock>,
 }
 
@@ -67,7 +68,7 @@ impl Clocks {
     fn read(&self) -> Reading {
         Reading {
             wall: self.wall.now_ms(),
-            monotonic: self.began.elapsed().as_millis() as i64,
+            monotonic: (skep_libc::time_since_boot() - self.began).as_millis() as i64,
         }
     }
 }
@@ -77,7 +78,7 @@ fn run<C: Consensus, E: Effects>(
     receiver: &Receiver,
 ) -> Result<(), ReplicaError> {
     let clocks = Clocks {
-        began: Instant::now(),
+        began: skep_libc::time_since_boot(),
         wall: Arc::clone(&receiver.admission().limits.node.clock),
     };
     replica.go_by_clock();

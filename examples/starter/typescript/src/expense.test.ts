@@ -1,7 +1,9 @@
-// Plays the process through on a running broker, with the real worker.
+// Plays the process through on a broker of its own, with the real worker.
 
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
 import { readdirSync } from "node:fs";
+import { createInterface } from "node:readline";
 import { after, before, test } from "node:test";
 import {
   createCamundaClient,
@@ -10,6 +12,21 @@ import {
 } from "@camunda8/orchestration-cluster-api";
 import { startWorker } from "./worker.js";
 
+// It has free ports, so no other worker takes the jobs.
+const broker = spawn("skep", ["dev", "--test", "--port", "0"], {
+  stdio: ["ignore", "pipe", "inherit"],
+});
+process.on("exit", () => broker.kill());
+
+async function addressOfBroker(): Promise<string> {
+  for await (const line of createInterface({ input: broker.stdout })) {
+    const address = /^ *REST API +(\S+)/.exec(line)?.[1];
+    if (address) return address;
+  }
+  throw new Error("The broker has not started");
+}
+
+process.env.CAMUNDA_REST_ADDRESS = await addressOfBroker();
 const client = createCamundaClient();
 const worker = startWorker(client);
 const waitUpToMs = 30_000;
@@ -18,7 +35,10 @@ before(async () => {
   const names = readdirSync("models").filter((name) => /\.(bpmn|dmn|form)$/.test(name));
   await client.deployResourcesFromFiles(names.map((name) => `models/${name}`));
 });
-after(() => worker.stop());
+after(() => {
+  worker.stop();
+  broker.kill();
+});
 
 async function submit(amount: number): Promise<ProcessInstanceKey> {
   const started = await client.createProcessInstance({
@@ -37,10 +57,11 @@ async function decide(processInstanceKey: ProcessInstanceKey, approved: boolean)
 }
 
 async function isPaid(processInstanceKey: ProcessInstanceKey): Promise<boolean> {
-  await client.getProcessInstance(
+  const instance = await client.getProcessInstance(
     { processInstanceKey },
-    { consistency: { waitUpToMs, predicate: (found) => found.state === "COMPLETED" } },
+    { consistency: { waitUpToMs, predicate: (it) => it.state === "COMPLETED" || it.hasIncident } },
   );
+  assert.ok(!instance.hasIncident, "The instance has an incident");
   const { items } = await client.searchVariables(
     { filter: { processInstanceKey } },
     { consistency: { waitUpToMs } },

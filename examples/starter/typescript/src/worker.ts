@@ -10,8 +10,9 @@ export function startWorker(client: CamundaClient) {
       const { amount, purpose } = job.variables;
       if (typeof amount !== "number") throw new Error("The claim has no amount");
       console.log(`Paid ${amount} for ${purpose}`);
-      // A job can be delivered twice. Give its key to the bank, so that it pays only once.
-      return job.complete({ receipt: `R-${job.jobKey}` });
+      // A job can be delivered twice, and after a restore it has another key. So give the bank
+      // what identifies the claim, and it pays only once: the instance, or your own claim number.
+      return job.complete({ receipt: `R-${job.processInstanceKey}` });
     },
   });
 }

@@ -1,7 +1,7 @@
 //! Decides which HTTP requests reach the management API: host, origin, credentials and access.
 //!
-//! **Invariant**: if credentials are required, every path needs them unless it is a probe or the
-//! metrics, so a new route is protected without being listed here.
+//! **Invariant**: if credentials are required, every path needs them unless it is a probe, the
+//! metrics or the introduction, so a new route is protected without being listed here.
 //!
 //! **Absent on purpose**: requests forwarded by other nodes, which the receiving node has checked.
 
@@ -12,6 +12,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::Response;
 use serde_json::json;
+use skep_admin::introduction::{self, ApiKind, Introduction};
 use skep_auth::{AllowedHosts, Authenticator, Denied, Operator, Peer, is_cross_site};
 use skep_tls::RequestFilter;
 
@@ -57,6 +58,8 @@ pub struct Protection {
     pub exposure: Exposure,
     /// Endpoints that accept only requests that change nothing.
     pub read_only: Vec<Endpoint>,
+    /// What the port of an API tells without credentials.
+    pub introduction: Arc<dyn Fn(ApiKind) -> Option<Introduction> + Send + Sync>,
 }
 
 /// The checks of one HTTP port.
@@ -117,6 +120,11 @@ impl RequestFilter for Guard {
             return Some(refuse(head, StatusCode::NOT_FOUND, &text));
         }
         let path = head.uri.path();
+        if path == introduction::PATH && head.method == Method::GET {
+            let api = (self.rest.as_ref()).map_or(ApiKind::Management, |_| ApiKind::Rest);
+            let own = (self.protection.introduction)(api);
+            return Some(json_response(StatusCode::OK, &json!(own)));
+        }
         let of_rest = find(&OF_REST, path);
         if let Some(port) = &self.rest {
             return self.of_rest(port, of_rest?, head, from);

@@ -92,7 +92,7 @@ impl Pressure {
         let resident = skep_system::process::resident_bytes().unwrap_or(0);
         self.resident_min = self.resident_min.min(resident);
         if resident > (budget / 3).max(self.resident_min + budget / 16) {
-            skep_allocator::release_free_memory();
+            skep_libc::release_free_memory();
             self.resident_min = resident;
         }
     }

@@ -56,6 +56,11 @@ pub fn handshake_payload(ownership: &Ownership) -> Bytes {
     KnownDirectories::of(ownership).encode_to_vec().into()
 }
 
+/// The cluster id in such a message.
+pub fn cluster_id_in(payload: Bytes) -> Option<String> {
+    KnownDirectories::decode(payload).ok()?.cluster_id
+}
+
 /// Two brokers whose data belongs to different clusters.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error(

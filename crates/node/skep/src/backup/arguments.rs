@@ -10,6 +10,7 @@ use skep_backup::{BackupId, Sample};
 use crate::backup::find::FindArguments;
 use crate::backup::reference::{BackupReference, backup_id, stored_reference};
 use crate::cli::{TlsArguments, duration};
+use crate::instances::GuardArguments;
 use crate::instances::since;
 use crate::standby::Confirmation;
 
@@ -116,6 +117,8 @@ pub struct KeysArguments {
     /// File with a key that stays; needed for each one except the configured key
     #[arg(long, value_name = "FILE", requires = "rotation")]
     pub keep: Vec<PathBuf>,
+    #[command(flatten)]
+    pub guard: GuardArguments,
 }
 
 const REHEARSE_HELP: &str = "\
@@ -239,17 +242,15 @@ pub enum BackupCommand {
         /// Id of the backup, or latest for the highest id on any timeline
         #[arg(value_parser = stored_reference)]
         id: BackupReference,
+        #[command(flatten)]
+        guard: GuardArguments,
     },
     /// Forget the ids of deleted backups, so that lower ids can be used again.
     #[command(after_help = RESET_STATE_HELP)]
-    ResetState,
+    ResetState(GuardArguments),
     /// Delete the backups that no rule of the configuration keeps, straight from the store.
     #[command(after_help = CLEAN_HELP)]
-    Clean {
-        /// Only say which ones
-        #[arg(long)]
-        dry_run: bool,
-    },
+    Clean(GuardArguments),
     /// Wait until a backup is completed or has failed.
     #[command(after_help = "Example:\n  skep backup wait latest --timeout 10m")]
     Wait {

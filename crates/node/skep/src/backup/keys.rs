@@ -20,8 +20,17 @@ pub async fn run(source: &BackupSource, arguments: KeysArguments) -> Result<(), 
         remove,
         rotate,
         keep,
+        guard,
     } = arguments;
     let rotate = rotate || !remove.is_empty();
+    let is_allowed = match &add {
+        Some(file) if guard.dry_run => {
+            guard.allow(&format!("Add the key in {}", file.display()))?
+        }
+        _ if !remove.is_empty() => guard.allow(&format!("Remove key {}", remove.join(", ")))?,
+        _ => !rotate || guard.allow("Rotate the data key")?,
+    };
+    let (add, rotate) = (add.filter(|_| is_allowed), rotate && is_allowed);
     let (store, config) = Store::find(source).await?;
     let purpose = match rotate || add.is_some() {
         true => super::store::maintenance(&config),

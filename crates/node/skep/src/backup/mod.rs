@@ -35,6 +35,7 @@ use crate::backup::store::Store;
 pub use crate::backup::timeline::time;
 use crate::backup::verify::Verification;
 use crate::failure::{Code, Failure};
+use crate::instances::GuardArguments;
 use crate::output;
 
 /// The source of information about backups.
@@ -151,9 +152,9 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
         }
         BackupCommand::Keys(arguments) => keys::run(&source, arguments).await?,
         BackupCommand::Find(arguments) => find::find(&source, arguments).await?,
-        BackupCommand::Clean { dry_run } => clean(&source, dry_run).await?,
-        BackupCommand::Delete { id } => delete(&source, id).await?,
-        BackupCommand::ResetState => reset_state(&source).await?,
+        BackupCommand::Clean(guard) => clean(&source, &guard).await?,
+        BackupCommand::Delete { id, guard } => delete(&source, id, &guard).await?,
+        BackupCommand::ResetState(guard) => reset_state(&source, &guard).await?,
         BackupCommand::Wait { id, timeout } => {
             let backend = Backend::open(&source).await?;
             let id = backend.find(id).await?;
@@ -211,23 +212,34 @@ async fn take(source: &BackupSource, id: Option<BackupId>) -> Result<BackupId, F
 
 /// Deletes a backup. This also removes the remains of an interrupted deletion if the backup no
 /// longer exists. A backup with an unknown status is considered existing.
-async fn delete(source: &BackupSource, id: BackupReference) -> Result<(), Failure> {
+async fn delete(
+    source: &BackupSource,
+    id: BackupReference,
+    guard: &GuardArguments,
+) -> Result<(), Failure> {
     let backend = match source.store {
         Some(_) => Backend::Store(Store::open_writable(source).await?),
         None => Backend::open(source).await?,
     };
     let id = backend.find(id).await?;
     let before = backend.status(id).await;
-    backend.delete(id).await?;
-    if before.is_ok_and(|report| report.has_state(BackupState::DoesNotExist)) {
+    let is_missing = before.is_ok_and(|report| report.has_state(BackupState::DoesNotExist));
+    let is_allowed = match is_missing {
+        true => !guard.dry_run,
+        false => guard.allow(&format!("Delete backup {id}"))?,
+    };
+    if is_allowed {
+        backend.delete(id).await?;
+    }
+    if is_missing {
         return Err(not_found(id));
     }
     if source.json {
         output::print_line(format_args!(
             "{}",
-            serde_json::json!({"backupId": id, "deleted": true})
+            serde_json::json!({"backupId": id, "deleted": is_allowed})
         ))?;
-    } else {
+    } else if is_allowed {
         output::print_line(format_args!(
             "Backup {id} is deleted. Its space is freed {}, except for what other backups use.",
             match backend {
@@ -241,11 +253,16 @@ async fn delete(source: &BackupSource, id: BackupReference) -> Result<(), Failur
 }
 
 /// Resets the backup state, and names the backup that still restricts new ids.
-async fn reset_state(source: &BackupSource) -> Result<(), Failure> {
+async fn reset_state(source: &BackupSource, guard: &GuardArguments) -> Result<(), Failure> {
     let Backend::Api(api) = Backend::open(source).await? else {
         let text = "only a running cluster can reset its backup state; leave out --store";
         return Err(Failure::new(Code::Usage, text));
     };
+    // The request names the cluster before the question.
+    api.list().await?;
+    if !guard.allow("Forget the ids of deleted backups")? {
+        return Ok(());
+    }
     api.reset_state().await?;
     let highest = api.list().await?.iter().map(|one| one.backup_id).max();
     let line = match highest {
@@ -259,7 +276,11 @@ async fn reset_state(source: &BackupSource) -> Result<(), Failure> {
 }
 
 /// Applies the rules for retention where the brokers may not delete.
-async fn clean(source: &BackupSource, dry_run: bool) -> Result<(), Failure> {
+async fn clean(source: &BackupSource, guard: &GuardArguments) -> Result<(), Failure> {
+    let dry_run = guard.dry_run;
+    if !dry_run && !guard.allow("Delete the backups that no rule keeps")? {
+        return Ok(());
+    }
     let store = match dry_run {
         true => Store::open(source).await?,
         false => Store::open_writable(source).await?,

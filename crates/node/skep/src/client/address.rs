@@ -6,7 +6,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::cli::GatewayArguments;
+use crate::cli::{GatewayArguments, TlsArguments};
 
 /// Port of a gateway if none is given.
 const PORT: &str = "26500";
@@ -16,16 +16,19 @@ const INTRODUCTION_TIMEOUT: Duration = Duration::from_secs(2);
 /// The address with its port, and whether to use TLS: as the scheme says or, without a scheme, as
 /// the options say.
 pub fn address_of(arguments: &GatewayArguments) -> (String, bool) {
+    gateway_address(&arguments.gateway, arguments.insecure, &arguments.tls)
+}
+
+/// The same from the values of these options.
+pub fn gateway_address(given: &str, insecure: Option<bool>, tls: &TlsArguments) -> (String, bool) {
     // Users may type addresses in the form of those of the management API.
-    let given = arguments.gateway.trim().trim_end_matches('/');
+    let given = given.trim().trim_end_matches('/');
     if let Some(address) = given.strip_prefix("https://") {
         // Without a port, the address has the default port of HTTPS, like every other https
         // address.
         return (address.to_owned(), true);
     }
-    let tls = !arguments
-        .insecure
-        .unwrap_or(arguments.tls.authorities.is_none());
+    let tls = !insecure.unwrap_or(tls.authorities.is_none());
     match given.strip_prefix("http://") {
         Some(address) => (with_port(address), false),
         // A broker on the same machine probably has no certificate.

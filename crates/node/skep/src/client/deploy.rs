@@ -6,6 +6,7 @@ mod references;
 
 use std::time::Duration;
 
+use serde_json::{Value, json};
 use skep_gateway::proto;
 use skep_gateway::proto::deployment::Metadata;
 
@@ -62,11 +63,12 @@ async fn deploy_once(
     arguments: &DeployArguments,
     resources: &[proto::Resource],
 ) -> Result<(), Failure> {
-    let mut defined = Vec::new();
+    let (mut defined, mut results) = (Vec::new(), Vec::new());
     if arguments.dry_run {
         defined = dry_run::evaluate(resources)?;
         for definition in &defined {
             output::print_line(format_args!("Would deploy {definition}"))?;
+            results.push(result_of(definition));
         }
     } else {
         let request = proto::DeployResourceRequest {
@@ -76,22 +78,34 @@ async fn deploy_once(
         let mut gateway = connect(&arguments.gateway).await?;
         let answer = gateway.deploy_resource(request).await;
         let deployments = answer.map_err(refused_lines)?.into_inner().deployments;
-        for (definition, details) in deployments
+        for (definition, details, result) in deployments
             .iter()
             .filter_map(|one| one.metadata.as_ref())
             .map(described)
         {
             output::print_line(format_args!("Deployed {definition} {details}"))?;
             defined.push(definition);
+            results.push(result);
         }
     }
+    output::result(&json!({"dryRun": arguments.dry_run, "definitions": results}))?;
     for warning in references::missing(arguments, resources, &defined).await {
         eprintln!("warning: {warning}");
     }
     Ok(())
 }
 
-fn described(deployed: &Metadata) -> (Definition, String) {
+fn result_of(definition: &Definition) -> Value {
+    let kind = match definition.kind {
+        Kind::Process => "process",
+        Kind::Decision => "decision",
+        Kind::DecisionRequirements => "decisionRequirements",
+        Kind::Form => "form",
+    };
+    json!({"type": kind, "id": definition.id})
+}
+
+fn described(deployed: &Metadata) -> (Definition, String, Value) {
     let (kind, id, version, key, resource) = match deployed {
         Metadata::Process(it) => (
             Kind::Process,
@@ -124,8 +138,12 @@ fn described(deployed: &Metadata) -> (Definition, String) {
     };
     let from = resource.map_or_else(String::new, |name| format!(" from {}", text::line(name)));
     let id = id.clone();
+    let definition = Definition { kind, id };
+    let mut result = result_of(&definition);
+    (result["version"], result["key"]) = (version.into(), key.to_string().into());
     (
-        Definition { kind, id },
+        definition,
         format!("version {version} (key {key}){from}"),
+        result,
     )
 }

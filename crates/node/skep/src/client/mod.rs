@@ -18,6 +18,7 @@ use skep_tls::Protocol;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Channel, Endpoint};
 
+pub use address::gateway_address;
 pub use arguments::{
     DeployArguments, PublishArguments, SignalArguments, StartArguments, WorkArguments,
 };
@@ -47,6 +48,7 @@ async fn connect(arguments: &GatewayArguments) -> Result<Gateway, Failure> {
 
 /// Connects for calls that the gateway may hold for this long.
 async fn connect_waiting(arguments: &GatewayArguments, wait: Duration) -> Result<Gateway, Failure> {
+    crate::address::require_known(&arguments.gateway)?;
     let (address, tls) = address_of(arguments);
     let scheme = if tls { "https" } else { "http" };
     let endpoint = Endpoint::from_shared(format!("{scheme}://{address}")).map_err(|_| {

@@ -1,5 +1,6 @@
 //! `skep publish` and `skep signal`.
 
+use serde_json::json;
 use skep_gateway::proto;
 
 use super::{PublishArguments, SignalArguments, connect, hints, refused};
@@ -33,6 +34,7 @@ pub async fn publish(arguments: &PublishArguments) -> Result<(), Failure> {
     output::print_line(format_args!(
         "Published message {name} (key {key}) {correlation}"
     ))?;
+    output::result(&json!({"messageKey": key.to_string()}))?;
     // Scripts read the single line of standard output.
     if let Some(delivery) = hints::message_delivery(arguments, key).await {
         eprint!("{delivery}");
@@ -55,5 +57,6 @@ pub async fn signal(arguments: &SignalArguments) -> Result<(), Failure> {
     let mut gateway = connect(&arguments.gateway).await?;
     let answer = gateway.broadcast_signal(request).await.map_err(refused)?;
     let (name, key) = (text::line(&arguments.name), answer.into_inner().key);
+    output::result(&json!({"signalKey": key.to_string()}))?;
     output::print_line(format_args!("Broadcast signal {name} (key {key})"))
 }

@@ -5,6 +5,7 @@ use std::future::ready;
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
+use serde_json::json;
 use serde_json::value::RawValue;
 use skep_gateway::proto;
 
@@ -43,6 +44,11 @@ pub async fn start(arguments: &StartArguments) -> Result<(), Failure> {
         .collect()
         .await;
     let process = text::line(&arguments.process_id);
+    if !keys.is_empty() {
+        // As text, since they exceed the integers of JavaScript.
+        let keys = Vec::from_iter(keys.iter().map(i64::to_string));
+        output::result(&json!({"processInstanceKeys": keys}))?;
+    }
     match (failure.into_inner(), keys.as_slice()) {
         (None, [key]) => {
             output::print_line(format_args!("Started instance {key} of process {process}"))
@@ -105,7 +111,20 @@ async fn start_and_wait(
     // As raw JSON, numbers keep all their digits.
     let variables = RawValue::from_string(result.variables)
         .map_err(|error| Failure::new(Code::Internal, format!("read the result: {error}")))?;
+    if output::prints_only_results() {
+        return output::result(&Completed {
+            process_instance_keys: [result.process_instance_key.to_string()],
+            variables,
+        });
+    }
     output::print(format_args!("{}", table::to_json(&variables)?))
+}
+
+#[derive(serde::Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Completed {
+    process_instance_keys: [String; 1],
+    variables: Box<RawValue>,
 }
 
 async fn not_started(arguments: &StartArguments, status: tonic::Status) -> Failure {

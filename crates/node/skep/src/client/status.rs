@@ -30,7 +30,7 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
     let version = header("skep-version");
     let role = header("skep-site-role").unwrap_or("PRIMARY");
     let (address, _) = address_of(gateway);
-    let details = status_details(&gateway.gateway, &gateway.tls, role == "PRIMARY").await;
+    let details = status_details(&arguments.management, &gateway.tls, role == "PRIMARY").await;
     let all = Vec::from_iter(conditions(&metadata).map(|(_, it)| it));
     let verdict = Verdict::of(&topology, role == "PRIMARY", &all, &details);
     if arguments.json {

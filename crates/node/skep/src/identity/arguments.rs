@@ -7,7 +7,7 @@ use serde::Serialize;
 use skep_protocol::access::{Permission, ResourceType};
 
 use crate::cli::{ConfigArguments, tenant};
-use crate::instances::{ConnectionArguments, LimitArguments};
+use crate::instances::{ConnectionArguments, GuardArguments, LimitArguments};
 
 /// What to manage or ask.
 #[derive(Debug, Subcommand)]
@@ -54,7 +54,7 @@ pub enum Action<F: Args> {
     /// Change the given fields of one.
     Update(Writing<F>),
     /// Delete one, with its memberships and authorizations.
-    Delete(One),
+    Delete(Deleting),
 }
 
 /// The same for entities that have members.
@@ -95,7 +95,7 @@ pub enum AuthorizationAction {
     /// Change the given fields of one.
     Update(Writing<Grant>),
     /// Revoke one.
-    Delete(One),
+    Delete(Deleting),
 }
 
 #[derive(Debug, Args)]
@@ -129,6 +129,14 @@ pub struct One {
     pub id: String,
     #[command(flatten)]
     pub connection: ConnectionArguments,
+}
+
+#[derive(Debug, Args)]
+pub struct Deleting {
+    #[command(flatten)]
+    pub one: One,
+    #[command(flatten)]
+    pub guard: GuardArguments,
 }
 
 #[derive(Debug, Args)]

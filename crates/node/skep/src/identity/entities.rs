@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde_json::{Map, Value, json};
 
 use super::arguments::{
-    Action, AuthorizationAction, Listing, MemberAction, One, Owner, Showing, Writing,
+    Action, AuthorizationAction, Deleting, Listing, MemberAction, One, Owner, Showing, Writing,
 };
 use crate::credentials::segment;
 use crate::failure::{Code, Failure};
@@ -212,6 +212,7 @@ impl Kind {
     ) -> Result<(), Failure> {
         let api = Api::unscoped(connection).await?;
         let created = api.post(&self.collection(), &body).await?;
+        output::result(&created)?;
         self.report("Created", &cell(&created[self.fields[0].1]))
     }
 
@@ -234,8 +235,18 @@ impl Kind {
         self.report("Updated", &one.id)
     }
 
-    async fn delete(&self, one: &One) -> Result<(), Failure> {
+    async fn delete(&self, Deleting { one, guard }: &Deleting) -> Result<(), Failure> {
         let api = Api::unscoped(&one.connection).await?;
+        // A caller may be allowed to delete what it may not read.
+        let found = api
+            .command(Method::GET, &self.path(&one.id), &Value::Null)
+            .await?;
+        if guard.dry_run {
+            found?;
+        }
+        if !guard.allow(&format!("Delete {} {}", self.noun, one.id))? {
+            return Ok(());
+        }
         api.command(Method::DELETE, &self.path(&one.id), &Value::Null)
             .await??;
         self.report("Deleted", &one.id)

@@ -111,6 +111,7 @@ impl Api {
             name: "REST API",
             option: "--rest",
             example: "http://127.0.0.1:8080",
+            is_cluster: true,
         };
         let header = credentials::authorization(&arguments.credentials, &arguments.tls).await?;
         let address = match arguments.rest.contains("://") {

@@ -204,6 +204,9 @@ pub struct RetryArguments {
     /// How long to wait for the results
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration)]
     pub wait: Duration,
+    /// Print what would be done, but change nothing
+    #[arg(long)]
+    pub dry_run: bool,
     #[command(flatten)]
     pub consent: ConsentArguments,
     #[command(flatten)]
@@ -263,6 +266,9 @@ pub struct VariablesArguments {
 pub struct ChangeArguments {
     #[command(flatten)]
     pub filter: InstanceFilter,
+    /// Print what would be done, but change nothing
+    #[arg(long)]
+    pub dry_run: bool,
     #[command(flatten)]
     pub consent: ConsentArguments,
     #[command(flatten)]

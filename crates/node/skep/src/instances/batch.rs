@@ -51,6 +51,8 @@ impl Batch {
                 "Would {} {items} ({tried} checked)",
                 self.verb.to_lowercase()
             ))?;
+            let refused = number(&preview, "rejectedCount");
+            output::result(&json!({"dryRun": true, "count": count, "failedCount": refused}))?;
             return refusal.map_or(Ok(()), |text| Err(Failure::new(Code::Refused, text)));
         }
         if let Some(text) = refusal {
@@ -83,6 +85,12 @@ impl Batch {
     async fn report(&self, api: &Api, key: &str, operation: &Value) -> Result<(), Failure> {
         let completed = counted(number(operation, "operationsCompletedCount"), self.noun);
         output::print_line(format_args!("{} {completed}", self.done))?;
+        output::result(&json!({
+            "dryRun": false,
+            "batchOperationKey": key,
+            "count": number(operation, "operationsTotalCount"),
+            "failedCount": number(operation, "operationsFailedCount"),
+        }))?;
         let text = match number(operation, "operationsFailedCount") {
             0 if operation["state"] == "COMPLETED" => return Ok(()),
             0 => format!(

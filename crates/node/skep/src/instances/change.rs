@@ -3,13 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use futures::{StreamExt, stream};
+use futures::{FutureExt, StreamExt, stream};
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use super::api::{Api, INSTANCES, Refusal, field, text_of};
 use super::arguments::ChangeArguments;
 use super::consent;
+use super::migrate::verdict;
 use super::selection::{all_of, to_change};
 use crate::failure::{Code, Failure};
 use crate::{output, text};
@@ -73,11 +74,14 @@ pub async fn post_to_each(
     resource: &str,
 ) -> Result<(), Failure> {
     apply(arguments, action, async |api: &Api, key: &str| {
-        let path = format!("/process-instances/{key}/{resource}");
-        Ok(api
-            .command(Method::POST, &path, &json!({}))
-            .await?
-            .map(drop))
+        let query = if arguments.dry_run {
+            "?dryRun=true"
+        } else {
+            ""
+        };
+        let path = format!("/process-instances/{key}/{resource}{query}");
+        let answer = api.command(Method::POST, &path, &json!({})).await?;
+        Ok(answer.and_then(|answer| verdict(&answer)))
     })
     .await
 }
@@ -105,6 +109,7 @@ pub async fn apply(
         None => matching(&api, arguments, action).await?,
     };
     if keys.is_empty() && skipped.is_none() {
+        report(arguments.dry_run, &[], 0, 0)?;
         return output::print_line(format_args!(
             "No {} instance matches the filter",
             action.states.1
@@ -120,10 +125,12 @@ pub async fn apply(
         action.verb,
         text::counted(keys.len(), "instance")
     );
-    if keys.len() >= action.asks_from && !consent::given(&arguments.consent, &question)? {
+    let asks = keys.len() >= action.asks_from && !arguments.dry_run;
+    if asks && !consent::given(&arguments.consent, &question)? {
         return output::print_line(format_args!("Nothing was {}", action.done.to_lowercase()));
     }
-    send_all(&keys, action, async |key: &str| send(&api, key).await).await?;
+    let send = async |key: &str| send(&api, key).await;
+    send_all(&keys, action, arguments.dry_run, send).await?;
     skipped.map_or(Ok(()), |text| Err(Failure::new(Code::Refused, text)))
 }
 
@@ -208,21 +215,35 @@ async fn check_variables(api: &Api, filter: &Value) -> Result<(), Failure> {
     }
 }
 
+fn report(is_dry_run: bool, done: &[&str], gone: usize, refused: usize) -> Result<(), Failure> {
+    output::result(&json!({
+        "dryRun": is_dry_run,
+        "processInstanceKeys": done,
+        "notFoundCount": gone,
+        "refusedCount": refused,
+    }))
+}
+
 async fn send_all(
     keys: &[String],
     action: Action,
+    is_dry_run: bool,
     send: impl AsyncFn(&str) -> Result<Result<(), Refusal>, Failure>,
 ) -> Result<(), Failure> {
-    let (past, (_, state)) = (action.done, action.states);
+    let (tried, (_, state)) = (
+        format!("Would {}", action.verb.to_lowercase()),
+        action.states,
+    );
+    let past = if is_dry_run { &tried } else { action.done };
     let mut answers = stream::iter(keys)
-        .map(|key| send(key))
+        .map(|key| send(key).map(move |answer| (key, answer)))
         .buffer_unordered(IN_FLIGHT);
-    let (mut done, mut gone, mut refused) = (0_usize, 0_usize, Vec::<Refusal>::new());
-    while let Some(answer) = answers.next().await {
+    let (mut changed, mut gone, mut refused) = (Vec::new(), 0_usize, Vec::<Refusal>::new());
+    while let Some((key, answer)) = answers.next().await {
         let answer = match answer {
             Ok(answer) => answer,
             Err(failure) => {
-                let all = keys.len();
+                let (done, all) = (changed.len(), keys.len());
                 output::print_line(format_args!(
                     "{past} {done} of {all} instances, and perhaps some more, until a request failed"
                 ))?;
@@ -230,12 +251,14 @@ async fn send_all(
             }
         };
         match answer {
-            Ok(()) => done += 1,
+            Ok(()) => changed.push(key.as_str()),
             // It has ended, or was deleted, since it was found.
             Err(refusal) if refusal.status == StatusCode::NOT_FOUND && keys.len() > 1 => gone += 1,
             Err(refusal) => refused.push(refusal),
         }
     }
+    report(is_dry_run, &changed, gone, refused.len())?;
+    let done = changed.len();
     if let ([key], 1) = (keys, done) {
         return output::print_line(format_args!("{past} instance {key}"));
     }

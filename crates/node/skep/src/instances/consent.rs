@@ -2,8 +2,43 @@
 
 use std::io::{BufRead, IsTerminal, Write};
 
+use clap::Args;
+
 use super::arguments::ConsentArguments;
 use crate::failure::{Code, Failure};
+use crate::text;
+
+/// The guards of a command that was released without a question.
+#[derive(Debug, Default, Args)]
+pub struct GuardArguments {
+    /// Print what would be done, but change nothing
+    #[arg(long)]
+    pub dry_run: bool,
+    #[command(flatten)]
+    consent: ConsentArguments,
+}
+
+impl GuardArguments {
+    /// Returns whether to go on with an action such as "Delete backup 1". It asks only a person who
+    /// has typed the command, so that scripts keep working.
+    pub fn allow(&self, action: &str) -> Result<bool, Failure> {
+        // A shell makes each typed command the leader of a process group; a script does not.
+        let is_typed = std::io::stdin().is_terminal()
+            && std::io::stdout().is_terminal()
+            && rustix::process::getpgrp() == rustix::process::getpid();
+        let action = text::line(action);
+        if self.dry_run {
+            let (verb, rest) = action.split_once(' ').unwrap_or((&action, ""));
+            eprintln!("Would {} {rest}", verb.to_lowercase());
+            return Ok(false);
+        }
+        let is_allowed = !is_typed || given(&self.consent, &format!("{action}?"))?;
+        if !is_allowed {
+            eprintln!("Nothing was changed");
+        }
+        Ok(is_allowed)
+    }
+}
 
 /// Returns whether to go on: with `--yes`, or when somebody answers `y` or `yes`.
 pub fn given(arguments: &ConsentArguments, question: &str) -> Result<bool, Failure> {

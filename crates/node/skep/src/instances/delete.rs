@@ -1,12 +1,12 @@
 //! `skep delete`.
 
 use clap::{Args, Subcommand};
-use http::Method;
+use http::{Method, StatusCode};
 use serde_json::json;
 
-use super::api::{Api, text_of};
+use super::api::{Api, Refusal, text_of};
 use super::arguments::{ChangeArguments, ConsentArguments, RestArguments};
-use super::change::{Action, post_to_each};
+use super::change::{Action, apply, post_to_each};
 use super::consent;
 use crate::failure::{Code, Failure};
 use crate::{output, text};
@@ -32,6 +32,9 @@ pub struct VersionArguments {
     /// The version to delete; if it is the latest, the one before takes its place
     #[arg(long, value_name = "N")]
     version: u32,
+    /// Print what would be done, but change nothing
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     consent: ConsentArguments,
     #[command(flatten)]
@@ -86,12 +89,27 @@ pub async fn delete(command: &DeleteCommand) -> Result<(), Failure> {
                 states: (&["COMPLETED", "TERMINATED"], "ended"),
                 asks_from: 1,
             };
-            post_to_each(arguments, action, "deletion").await
+            match arguments.dry_run {
+                true => apply(arguments, action, require_ended).await,
+                false => post_to_each(arguments, action, "deletion").await,
+            }
         }
         DeleteCommand::Process(of) => version(&PROCESS, &of.definition, of.history).await,
         DeleteCommand::Decision(of) => version(&DECISION, &of.definition, of.history).await,
         DeleteCommand::Form(of) => version(&FORM, of, false).await,
     }
+}
+
+/// Stands in for the dry run that the deletion of an instance lacks.
+async fn require_ended(api: &Api, key: &str) -> Result<Result<(), Refusal>, Failure> {
+    let instance = api.get(&format!("/process-instances/{key}")).await?;
+    Ok(match instance["endDate"].is_string() {
+        true => Ok(()),
+        false => Err(Refusal {
+            status: StatusCode::CONFLICT,
+            detail: format!("instance {key} has not ended. Cancel it first"),
+        }),
+    })
 }
 
 async fn version(kind: &Kind, arguments: &VersionArguments, history: bool) -> Result<(), Failure> {
@@ -138,6 +156,11 @@ async fn version(kind: &Kind, arguments: &VersionArguments, history: bool) -> Re
     if history {
         what.push_str(", with its history");
     }
+    let result = json!({"dryRun": arguments.dry_run, "resourceKey": key});
+    if arguments.dry_run {
+        output::result(&result)?;
+        return output::print_line(format_args!("Would delete {what}"));
+    }
     if !consent::given(&arguments.consent, &format!("Delete {what}?"))? {
         return output::print_line(format_args!("Nothing was deleted"));
     }
@@ -146,5 +169,6 @@ async fn version(kind: &Kind, arguments: &VersionArguments, history: bool) -> Re
         json!({"deleteHistory": history}),
     );
     api.command(Method::POST, &path, &body).await??;
+    output::result(&result)?;
     output::print_line(format_args!("Deleted {what}"))
 }

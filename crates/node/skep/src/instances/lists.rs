@@ -7,7 +7,7 @@ use super::arguments::{InstancesArguments, JobsArguments, VariablesArguments};
 use super::filter::condition;
 use super::incidents::waiting_callers;
 use super::selection::{all_of, to_list};
-use super::view::{View, listed, short, show};
+use super::view::{View, listed, note_filter, short, show};
 use super::words::Matching;
 use crate::failure::Failure;
 
@@ -50,6 +50,10 @@ pub async fn instances(arguments: &InstancesArguments) -> Result<(), Failure> {
     let (path, key) = ("/process-instances/search", "processInstanceKey");
     show(&arguments.shown, async || {
         let found = api.search(path, &query).await?;
+        note_filter(
+            found.items.is_empty() && !arguments.shown.json,
+            &arguments.filter.words,
+        );
         let affected = found
             .items
             .iter()
@@ -106,6 +110,10 @@ pub async fn jobs(arguments: &JobsArguments) -> Result<(), Failure> {
     ];
     show(&arguments.shown, async || {
         let found = api.search("/jobs/search", &query).await?;
+        note_filter(
+            found.items.is_empty() && !arguments.shown.json,
+            &arguments.job_type,
+        );
         Ok(view(found, &head, row_of_job, "There are no such jobs."))
     })
     .await

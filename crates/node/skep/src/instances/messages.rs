@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::api::{Api, field, text_of};
 use super::arguments::{LimitArguments, RestArguments, ShownArguments, key};
 use super::filter::{Since, condition, since};
-use super::view::{View, age, listed, short, show};
+use super::view::{View, age, listed, note_filter, short, show};
 use crate::failure::Failure;
 use crate::text::line;
 
@@ -62,6 +62,10 @@ async fn list(api: &Api, arguments: &MessagesArguments) -> Result<View, Failure>
     let (found, now) = (
         api.search("/messages/search", &query).await?,
         Timestamp::now(),
+    );
+    note_filter(
+        found.items.is_empty() && !arguments.shown.json,
+        &arguments.name,
     );
     let row = |message: &Value| {
         let fields = ["messageKey", "name", "correlationKey", "state"];

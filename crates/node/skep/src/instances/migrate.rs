@@ -22,9 +22,6 @@ pub struct MigrateArguments {
     /// Map an element to one with another id; can be repeated
     #[arg(long, value_name = "FROM=TO", value_parser = mapping)]
     map: Vec<(String, String)>,
-    /// Only check that each instance can be migrated
-    #[arg(long)]
-    dry_run: bool,
     #[command(flatten)]
     instances: ChangeArguments,
 }
@@ -41,13 +38,9 @@ fn mapping(text: &str) -> Result<(String, String), String> {
 pub async fn migrate(arguments: &MigrateArguments) -> Result<(), Failure> {
     let action = Action {
         verb: "Migrate",
-        done: if arguments.dry_run {
-            "Would migrate"
-        } else {
-            "Migrated"
-        },
+        done: "Migrated",
         states: (&["ACTIVE"], "active"),
-        asks_from: if arguments.dry_run { usize::MAX } else { 2 },
+        asks_from: 2,
     };
     let plans = RefCell::new(HashMap::<String, Value>::new());
     let send = async |api: &Api, key: &str| -> Result<Result<(), Refusal>, Failure> {
@@ -67,7 +60,7 @@ pub async fn migrate(arguments: &MigrateArguments) -> Result<(), Failure> {
         plans.borrow_mut().insert(source, plan.clone());
         let path = format!(
             "/process-instances/{key}/migration?dryRun={}",
-            arguments.dry_run
+            arguments.instances.dry_run
         );
         Ok(api
             .command(Method::POST, &path, &plan)

@@ -16,6 +16,7 @@ mod cause;
 mod cause_filter;
 mod change;
 mod consent;
+mod definitions;
 mod delete;
 mod filter;
 pub mod hidden;
@@ -46,7 +47,8 @@ pub use arguments::{
 };
 pub use backoff::{BackoffCommand, backoff};
 pub use change::{cancel, resume, suspend};
-pub use consent::given as is_consented;
+pub use consent::{GuardArguments, given as is_consented};
+pub use definitions::{DefinitionsArguments, decisions, forms};
 pub use delete::{DeleteCommand, delete};
 pub use filter::{Since, since};
 pub use incidents::incidents;

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::api::{Api, PAGE, text_of};
 use super::arguments::{LimitArguments, RestArguments, ShownArguments};
-use super::view::{View, listed, short, show};
+use super::view::{View, listed, note_filter, short, show};
 use super::words::{Matching, text};
 use crate::failure::Failure;
 
@@ -59,6 +59,10 @@ pub async fn processes(arguments: &ProcessesArguments) -> Result<(), Failure> {
     }
     show(&arguments.shown, async || {
         let mut found = api.search("/process-definitions/search", &query).await?;
+        note_filter(
+            found.items.is_empty() && !arguments.shown.json,
+            &arguments.process,
+        );
         let statistics = statistics(&api).await?;
         for process in &mut found.items {
             let counts = statistics.get(&tenant_and_id(process));

@@ -31,12 +31,17 @@ pub async fn retry(arguments: &RetryArguments) -> Result<(), Failure> {
         return Err(Failure::new(Code::NotFound, text));
     }
     output::print(format_args!("{}\n", overview(&chosen)))?;
-    let question = format!("Retry {}?", counted(incidents.len(), "incident"));
-    if !consent::given(&arguments.consent, &question)? {
+    let (count, what) = (incidents.len(), counted(incidents.len(), "incident"));
+    if arguments.dry_run {
+        output::result(&json!({"dryRun": true, "count": count}))?;
+        return output::print_line(format_args!("Would retry {what}"));
+    }
+    if !consent::given(&arguments.consent, &format!("Retry {what}?"))? {
         return output::print_line(format_args!("Nothing was changed"));
     }
     let outcome = retry_all(&api, incidents, arguments).await?;
     output::print(format_args!("{outcome}"))?;
+    output::result(&json!({"dryRun": false, "count": count, "failedCount": outcome.failures()}))?;
     match outcome.failures() {
         0 => Ok(()),
         count => {

@@ -230,6 +230,7 @@ async fn change_one(
     let path = format!("/timers/{key}{action}?dryRun={is_dry_run}");
     let body = changeset.unwrap_or_else(|| json!({}));
     verdict(&api.command(method, &path, &body).await??)?;
+    output::result(&json!({"dryRun": is_dry_run, "count": 1, "failedCount": 0}))?;
     let outcome = if is_dry_run { tried } else { done };
     output::print_line(format_args!("{outcome} timer {key}"))
 }

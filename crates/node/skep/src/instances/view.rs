@@ -62,6 +62,21 @@ pub async fn show(
     }
 }
 
+/// Repeats the words of a filter that has found nothing, since one may be a mistyped verb.
+pub fn note_filter<'a>(is_empty: bool, words: impl IntoIterator<Item = &'a String>) {
+    let words = Vec::from_iter(
+        words
+            .into_iter()
+            .map(|it| format!("'{}'", crate::text::line(it))),
+    );
+    if is_empty && !words.is_empty() {
+        NOTED.call_once(|| eprintln!("note: nothing matches the filter {}", words.join(" ")));
+    }
+}
+
+/// With `--watch`, the note is printed once.
+static NOTED: std::sync::Once = std::sync::Once::new();
+
 /// A table of found items, with a line about those that are not shown.
 pub fn listed(
     head: &[&str],

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::api::{Api, field, text_of};
 use super::arguments::{LimitArguments, RestArguments, ShownArguments};
 use super::filter::condition;
-use super::view::{View, age, listed, short, show};
+use super::view::{View, age, listed, note_filter, short, show};
 use crate::failure::Failure;
 use crate::table::{add_tenants, table};
 use crate::text::line;
@@ -47,6 +47,7 @@ pub async fn workers(arguments: &WorkersArguments) -> Result<(), Failure> {
     ];
     show(&arguments.shown, async || {
         let (found, now) = (api.search(JOB_TYPES, &query).await?, Timestamp::now());
+        note_filter(found.items.is_empty() && !arguments.shown.json, &arguments.job_type);
         let rows = found.items.iter().map(|item| row(item, now)).collect();
         let mut text = listed(&head, rows, &found.items, found.total(), "There are no such jobs or workers.");
         if arguments.job_type.is_some() {

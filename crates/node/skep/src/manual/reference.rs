@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use clap::{Arg, Command, CommandFactory};
+use clap::{Arg, Command};
 
-use crate::cli::Cli;
+use crate::grammar::{self, VERBS};
 
 /// An option of so many commands is described once.
 const SHARED_MIN: usize = 3;
@@ -62,7 +62,13 @@ fn describe(above: &Command, inherited: &[Arg], into: &mut Vec<Described>) {
             id != "help" && !inherited.iter().any(is_same)
         };
         let arguments: Vec<Arg> = command.get_arguments().filter(is_own).cloned().collect();
-        if command.get_name() != "help" {
+        let name = command.get_bin_name().expect("it has been built");
+        // A noun alone is its verb `list`, and a short cut is described as its verb.
+        if VERBS.iter().any(|it| name == format!("skep {}", it.2)) {
+            if !command.is_hide_set() {
+                describe(command, &[], into);
+            }
+        } else if command.get_name() != "help" && !command.is_hide_set() {
             into.push(Described {
                 command: command.clone(),
                 arguments: arguments.clone(),
@@ -156,7 +162,7 @@ impl Section {
 
 #[test]
 fn the_manual_lists_every_command_and_option() {
-    let mut program = Cli::command();
+    let mut program = grammar::command();
     program.build();
     let mut commands = Vec::new();
     describe(&program, &[], &mut commands);
@@ -209,5 +215,12 @@ fn the_manual_lists_every_command_and_option() {
         text.extend(below.map(|(_, entry)| entry.as_str()));
         text.push('\n');
     }
+    text.push_str(
+        "### Short cuts and earlier spellings\n\n| spelling | the same as |\n|---|---|\n",
+    );
+    for (noun, verb, spelling) in VERBS.iter().filter(|it| it.1 != "list") {
+        text.push_str(&format!("| `skep {spelling}` | `skep {noun} {verb}` |\n"));
+    }
+    text.push('\n');
     skep_reference::check("command-line.md", "-p skep the_manual_lists", &text);
 }

@@ -83,7 +83,7 @@ pub enum StandbyCommand {
         #[arg(long)]
         force: bool,
         #[command(flatten)]
-        consent: ConsentArguments,
+        confirmation: Confirmation,
     },
     /// List the old primary's work that a promotion has left out.
     Diverged {

@@ -65,9 +65,17 @@ pub async fn run(arguments: StandbyArguments) -> Result<(), Failure> {
             site.activate("/switchover", body, plan, &confirmation)
                 .await
         }
-        StandbyCommand::Rejoin { force, consent } => {
+        StandbyCommand::Rejoin {
+            force,
+            confirmation,
+        } => {
+            let status = site.status().await?;
+            if confirmation.dry_run {
+                let text = report::status(&status) + "Dry run: nothing was changed.\n";
+                return site.print(&status, &text);
+            }
             let question = "Work that is not archived or exported will remain only in the data that is set aside. Rejoin?";
-            if force && !is_consented(&consent, question)? {
+            if force && !is_consented(&confirmation.consent, question)? {
                 return site.print(&ChangeReport::default(), "Nothing was changed.\n");
             }
             let body = json!({"force": force});

@@ -61,6 +61,7 @@ mod moments;
 mod more_partitions;
 mod node_security;
 #[cfg(target_os = "linux")]
+mod one_address;
 mod overload;
 mod pollers;
 mod previous;

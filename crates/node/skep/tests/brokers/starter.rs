@@ -8,7 +8,8 @@ use crate::common::restorable::files_below;
 use crate::common::{Place, repository, text_of};
 
 /// `libraries` stands for the installation: a folder of the project, and where `./test` has put it.
-fn project_works(language: &str, libraries: Option<(&str, &str)>) {
+/// `worker` is the file of the worker.
+fn project_works(language: &str, worker: &str, libraries: Option<(&str, &str)>) {
     let mut place = Place::without_store(2);
     place.serve_rest();
     let _broker = place.start();
@@ -26,16 +27,18 @@ fn project_works(language: &str, libraries: Option<(&str, &str)>) {
         let (lines, _) = block.split_once("\n```").unwrap();
         lines.lines().last().unwrap()
     }));
-    let [worker, start, test] = commands[..] else {
+    let [run, start, test] = commands[..] else {
         panic!("{readme}");
     };
     let program = std::path::Path::new(crate::common::SKEP)
         .parent()
         .unwrap()
         .display();
-    // The worker has a process group of its own, which ends with the script.
+    // The worker has a process group of its own, which ends with the script. While it runs, the
+    // tests must fail with a broken one.
     let script = format!(
-        "PATH={program}:$PATH; {test}; set -m; {worker} </dev/null & trap 'kill -- -$!' EXIT; {start}"
+        "PATH={program}:$PATH; {test}; set -m; {run} </dev/null & trap 'kill -- -$!' EXIT; {start}
+        sed -i s/receipt/recipe/g {worker}; if {test}; then exit 1; fi"
     );
     let mut shell = place.command("bash");
     let output = shell
@@ -48,15 +51,19 @@ fn project_works(language: &str, libraries: Option<(&str, &str)>) {
         output.status.success() && text.contains(r#""receipt":"R-"#),
         "{text}"
     );
-    // Three of its tests, and one of the README.
+    // That of the README, and none of its tests.
     let completed = place.skep(&["instances", "expense", "completed"]);
-    assert_eq!(completed.lines().count(), 1 + 4, "{completed}");
+    assert_eq!(completed.lines().count(), 1 + 1, "{completed}");
 }
 
 #[test]
 #[ignore = "needs camunda-orchestration-sdk, which ./test extended installs"]
 fn python_project_works() {
-    project_works("python", Some((".venv", "workers/python/.venv")));
+    project_works(
+        "python",
+        "worker.py",
+        Some((".venv", "workers/python/.venv")),
+    );
 }
 
 #[test]
@@ -64,6 +71,7 @@ fn python_project_works() {
 fn typescript_project_works() {
     project_works(
         "typescript",
+        "src/worker.ts",
         Some(("node_modules", "starter-node/node_modules")),
     );
 }
@@ -71,7 +79,7 @@ fn typescript_project_works() {
 #[test]
 #[ignore = "needs camunda-client-java, which ./test extended installs"]
 fn java_project_works() {
-    project_works("java", None);
+    project_works("java", "src/main/java/Worker.java", None);
 }
 
 #[test]

@@ -15,7 +15,7 @@ public final class Worker {
   }
 
   /** The environment variable CAMUNDA_REST_ADDRESS wins over the address that is given here. */
-  static CamundaClient connect() {
+  private static CamundaClient connect() {
     return CamundaClient.newClientBuilder().restAddress(URI.create("http://localhost:8080")).build();
   }
 
@@ -26,7 +26,9 @@ public final class Worker {
   /** An exception fails the job, which is then retried. */
   private static void payOut(JobClient client, ActivatedJob job) {
     System.out.println("Paid " + job.getVariable("amount") + " for " + job.getVariable("purpose"));
-    // A job can be delivered twice. Give its key to the bank, so that it pays only once.
-    client.newCompleteCommand(job).variables(Map.of("receipt", "R-" + job.getKey())).send().join();
+    // A job can be delivered twice, and after a restore it has another key. So give the bank
+    // what identifies the claim, and it pays only once: the instance, or your own claim number.
+    String receipt = "R-" + job.getProcessInstanceKey();
+    client.newCompleteCommand(job).variables(Map.of("receipt", receipt)).send().join();
   }
 }

@@ -5,6 +5,8 @@ import io.camunda.client.CamundaClient;
 import io.camunda.client.api.search.enums.ProcessInstanceState;
 import io.camunda.client.api.search.request.FinalSearchRequestStep;
 import java.io.File;
+import java.io.IOException;
+import java.net.URI;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
@@ -12,13 +14,24 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Plays the process through on a running broker, with the real worker. */
+/** Plays the process through on a broker of its own, with the real worker. */
 @Timeout(60)
 final class ExpenseTest {
-  private static final CamundaClient client = Worker.connect();
+  private static Process broker;
+  private static CamundaClient client;
 
+  /** The broker has free ports, so no other worker takes the jobs. */
   @BeforeAll
-  static void deploy() {
+  static void start() throws IOException {
+    broker = new ProcessBuilder("skep", "dev", "--test", "--port", "0").redirectErrorStream(true).start();
+    String line =
+        broker.inputReader().lines().filter(it -> it.strip().startsWith("REST API")).findFirst()
+            .orElseThrow(() -> new IOException("The broker has not started"));
+    client =
+        CamundaClient.newClientBuilder()
+            .applyEnvironmentVariableOverrides(false)
+            .restAddress(URI.create(line.substring(line.indexOf("http"))))
+            .build();
     File[] files = new File("models").listFiles((folder, name) -> name.matches(".*\\.(bpmn|dmn|form)"));
     var deployment = client.newDeployResourceCommand().addResourceFile(files[0].getPath());
     for (int index = 1; index < files.length; index++) {
@@ -29,8 +42,11 @@ final class ExpenseTest {
   }
 
   @AfterAll
-  static void disconnect() {
-    client.close();
+  static void stop() {
+    if (client != null) {
+      client.close();
+    }
+    broker.destroy();
   }
 
   @Test

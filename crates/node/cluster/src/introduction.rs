@@ -1,0 +1,49 @@
+//! Collects what a node's ports tell about each other.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
+
+use skep_admin::introduction::{ApiKind, Introduction, Port};
+use skep_system::clock::process_nonce;
+
+/// The ports of this node, and the names by which a client recognizes their cluster.
+#[derive(Debug, Default)]
+pub struct Introducer {
+    ports: Mutex<BTreeMap<ApiKind, Port>>,
+    node: OnceLock<u64>,
+    is_drill: AtomicBool,
+    /// For a gateway, which has no cluster record: the id of the broker that it has last reached.
+    heard: Mutex<Option<String>>,
+}
+
+impl Introducer {
+    /// Notes a port that was bound.
+    pub fn add(&self, api: ApiKind, port: u16, tls: bool) {
+        let mut ports = self.ports.lock().unwrap_or_else(PoisonError::into_inner);
+        ports.insert(api, Port { port, tls });
+    }
+
+    /// A drill may have the cluster id of production, and must not be taken for it.
+    pub fn set_drill(&self) {
+        self.is_drill.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn hear(&self, cluster_id: String) {
+        *self.heard.lock().unwrap_or_else(PoisonError::into_inner) = Some(cluster_id);
+    }
+
+    pub(crate) fn of(&self, api: ApiKind, cluster_id: Option<String>) -> Introduction {
+        let heard = self.heard.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_drill = self.is_drill.load(Ordering::Relaxed);
+        let hash = |id: &String| blake3::hash(format!("{id} {is_drill}").as_bytes());
+        let cluster = cluster_id.as_ref().or(heard.as_ref()).map(hash);
+        let ports = self.ports.lock().unwrap_or_else(PoisonError::into_inner);
+        Introduction {
+            api,
+            ports: ports.clone(),
+            node: format!("{:016x}", self.node.get_or_init(process_nonce)),
+            cluster: cluster.map(|hash| hash.to_hex()[..32].to_owned()),
+        }
+    }
+}

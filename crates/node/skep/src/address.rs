@@ -1,0 +1,177 @@
+//! Chooses the addresses of the APIs that a command uses, from whatever address the user has named.
+//!
+//! **Invariants**
+//! - An address that was named for an API is used for it as it is.
+//! - Once a cluster is named, no other address is used unless it is known to belong to that cluster.
+//! - An address that cannot be found fails only the command that connects to it.
+
+mod discovery;
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+
+use clap::parser::ValueSource;
+use clap::{ArgMatches, FromArgMatches};
+use skep_admin::introduction::ApiKind;
+
+use self::discovery::Seed;
+use crate::cli::TlsArguments;
+use crate::failure::{Code, Failure};
+
+/// The option that names a cluster by any of its ports.
+pub const OPTION: &str = "address";
+/// The same in the environment.
+pub const VARIABLE: &str = "SKEP_ADDRESS";
+
+/// How the address of one API is given.
+#[derive(Clone, Copy)]
+pub struct Api {
+    kind: ApiKind,
+    name: &'static str,
+    /// The name of its option, which is also the id.
+    pub option: &'static str,
+    variable: &'static str,
+    default: &'static str,
+}
+
+/// All APIs.
+pub const APIS: [Api; 3] = [
+    Api {
+        kind: ApiKind::Rest,
+        name: "REST API",
+        option: "rest",
+        variable: "CAMUNDA_REST_ADDRESS",
+        default: "http://127.0.0.1:8080",
+    },
+    Api {
+        kind: ApiKind::Gateway,
+        name: "gRPC API",
+        option: "gateway",
+        variable: "ZEEBE_ADDRESS",
+        default: "http://127.0.0.1:26500",
+    },
+    Api {
+        kind: ApiKind::Management,
+        name: "management API",
+        option: "management",
+        variable: "SKEP_MANAGEMENT",
+        default: "http://127.0.0.1:9600",
+    },
+];
+
+/// Why addresses were not found, by the text that stands in for each.
+static UNKNOWN: OnceLock<BTreeMap<String, String>> = OnceLock::new();
+
+/// Fails for an address that was not found.
+pub fn require_known(address: &str) -> Result<(), Failure> {
+    match UNKNOWN.get().and_then(|unknown| unknown.get(address)) {
+        Some(reason) => Err(Failure::new(Code::Unreachable, reason)),
+        None => Ok(()),
+    }
+}
+
+/// The addresses that a user has named.
+struct Named<'a> {
+    matches: &'a ArgMatches,
+    variable: fn(&str) -> Option<String>,
+}
+
+impl Named<'_> {
+    fn option(&self, id: &str) -> Option<String> {
+        let value = self.matches.try_get_one::<String>(id).ok()??;
+        (self.matches.value_source(id) == Some(ValueSource::CommandLine)).then(|| value.clone())
+    }
+
+    /// The address from which that of an API has to be found, if any.
+    fn seed(&self, api: Api) -> Option<Seed> {
+        let any = |address| Seed { address, api: None };
+        let first = |given: &dyn Fn(Api) -> Option<String>| {
+            APIS.into_iter().find_map(|api| {
+                let (address, api) = (given(api)?, Some(api));
+                Some(Seed { address, api })
+            })
+        };
+        let general = (self.variable)(VARIABLE);
+        if self.option(api.option).is_some() {
+            return None;
+        }
+        if let Some(address) = self.option(OPTION) {
+            return Some(any(address));
+        }
+        if general.is_none() && (self.variable)(api.variable).is_some() {
+            return None;
+        }
+        first(&|other| self.option(other.option))
+            .or(general.map(any))
+            .or_else(|| first(&|other| (self.variable)(other.variable)))
+    }
+}
+
+fn variable(name: &str) -> Option<String> {
+    let value = std::env::var(name).ok();
+    value.filter(|value| !value.trim().is_empty())
+}
+
+/// The values for those options of a command that the user has left to be found.
+pub async fn choose(command: &clap::Command, matches: &ArgMatches) -> Vec<(&'static str, String)> {
+    let named = Named { matches, variable };
+    let (mut chosen, mut unknown) = (Vec::new(), BTreeMap::new());
+    for api in APIS {
+        let option = command.get_arguments().find(|it| it.get_id() == api.option);
+        let Some((option, seed)) = option.zip(named.seed(api)) else {
+            continue;
+        };
+        // Without a default, it only serves for hints, which a released spelling has not printed.
+        if option.get_default_values().is_empty() && seed.api.is_some() {
+            continue;
+        }
+        let tls = TlsArguments::from_arg_matches(matches).unwrap_or_default();
+        let insecure = match matches.try_get_one::<bool>("insecure") {
+            Ok(given) => given.copied(),
+            Err(_) => variable("ZEEBE_INSECURE_CONNECTION").and_then(|it| it.parse().ok()),
+        };
+        let found = seed.find(api, variable(api.variable), &tls, insecure).await;
+        let address = found.unwrap_or_else(|reason| {
+            let placeholder = format!("unknown://{}", api.option);
+            unknown.insert(placeholder.clone(), reason);
+            placeholder
+        });
+        chosen.push((api.option, address));
+    }
+    UNKNOWN.get_or_init(|| unknown);
+    chosen
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+    use super::*;
+
+    /// The address from which `skep start` finds its gateway.
+    fn seed(options: &str, variable: fn(&str) -> Option<String>) -> Option<String> {
+        let words = ["skep", "start", "order"].into_iter();
+        let all =
+            crate::grammar::command().get_matches_from(words.chain(options.split_whitespace()));
+        let matches = all.subcommand().unwrap().1;
+        Named { matches, variable }
+            .seed(APIS[1])
+            .map(|it| it.address)
+    }
+
+    #[test]
+    fn options_come_before_variables_and_released_spellings_keep_their_meaning() {
+        let none = |_: &str| None;
+        let all = |name: &str| Some(name.to_owned());
+        let released = |name: &str| (name != VARIABLE).then(|| name.to_owned());
+        let other = |name: &str| (name == "SKEP_MANAGEMENT").then(|| name.to_owned());
+        assert_eq!(seed("", none), None);
+        assert_eq!(seed("--gateway a --address b", all), None);
+        assert_eq!(seed("--rest a --address b", all).unwrap(), "b");
+        assert_eq!(seed("--rest a", all).unwrap(), "a");
+        assert_eq!(seed("--rest a", none).unwrap(), "a");
+        assert_eq!(seed("--rest a", released), None);
+        assert_eq!(seed("", all).unwrap(), VARIABLE);
+        assert_eq!(seed("", other).unwrap(), "SKEP_MANAGEMENT");
+    }
+}

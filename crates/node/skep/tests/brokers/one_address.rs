@@ -1,0 +1,156 @@
+//! One address selects the cluster for every command, and what the commands print for scripts.
+
+#![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
+
+use std::io::{Read, Write};
+use std::net::TcpListener;
+
+use serde_json::{Value, json};
+
+use crate::common::orders::deploy;
+use crate::common::{Place, Running, SKEP, text_of};
+use crate::sinks::servers::eventually;
+
+const VARIABLES: [&str; 3] = ["ZEEBE_ADDRESS", "CAMUNDA_REST_ADDRESS", "SKEP_MANAGEMENT"];
+
+fn cluster() -> (Place, Running) {
+    let mut place = Place::new(1);
+    place.serve_rest();
+    let broker = place.start();
+    deploy(&place);
+    (place, broker)
+}
+
+/// The JSON that a command prints; nothing else may be on standard output.
+fn result(place: &Place, line: &str) -> Value {
+    let output = place.run(&Vec::from_iter(line.split(' ').chain(["--json"])));
+    assert!(output.status.success(), "{line}: {}", text_of(&output));
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+fn await_active(place: &Place, count: usize) {
+    eventually(|| {
+        let found = result(place, "instances list --state active");
+        let found = found.as_array().unwrap().len();
+        (found == count).then_some(()).ok_or(format!("{found} are active"))
+    });
+}
+
+/// A user who has set only this variable.
+fn user(variable: &str, value: &str) -> Place {
+    let mut user = Place::without_store(1);
+    VARIABLES.iter().for_each(|name| user.unset(name));
+    user.set(variable, value);
+    user
+}
+
+#[test]
+fn any_address_of_a_cluster_leads_to_all_its_apis() {
+    let (place, _broker) = cluster();
+    let rest = place.variable("CAMUNDA_REST_ADDRESS");
+    for named in VARIABLES {
+        for variable in [named, "SKEP_ADDRESS"] {
+            let user = user(variable, place.variable(named));
+            user.skep(&["start", "order"]);
+            await_active(&user, 1);
+            let said = user.skep(&["instances", "cancel", "order"]);
+            assert!(said.contains(&format!("Cluster: {rest}\n")), "{said}");
+            await_active(&place, 0);
+            assert_eq!(result(&user, "backup list"), json!([]));
+        }
+    }
+}
+
+#[test]
+fn the_one_address_wins_over_the_variables_of_another_cluster() {
+    let ((first, _first), (second, _second)) = (cluster(), cluster());
+    first.skep(&["start", "order", "--count", "3"]);
+    let address = format!("--address={}", second.variable("ZEEBE_ADDRESS"));
+    first.skep(&[&address, "start", "order", "--count", "2"]);
+    await_active(&first, 3);
+    await_active(&second, 2);
+    first.skep(&["instances", "cancel", "order", "--yes", &address]);
+    await_active(&second, 0);
+    await_active(&first, 3);
+}
+
+/// As behind a port-forward, where the numbers that a node tells belong to a local broker.
+#[test]
+fn port_of_another_cluster_is_not_used() {
+    let (local, _broker) = cluster();
+    local.take_backup(1);
+    let ports = json!({
+        "rest": {"port": 1, "tls": false},
+        "management": {"port": local.management_port, "tls": false},
+    });
+    let body = json!({"api": "rest", "ports": ports, "node": "remote", "cluster": "remote"});
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    std::thread::spawn(move || {
+        for mut socket in listener.incoming().flatten() {
+            let (mut request, mut byte) = (Vec::new(), [0]);
+            while !request.ends_with(b"\r\n\r\n") && socket.read_exact(&mut byte).is_ok() {
+                request.push(byte[0]);
+            }
+            write!(socket, "HTTP/1.1 200 \r\nconnection: close\r\n\r\n{body}").unwrap();
+        }
+    });
+    let (code, said) = local.fails(&["backup", "delete", "1", "--address", &address]);
+    assert!(code == 4 && said.contains("with --management"), "{said}");
+    let (code, said) = local.fails(&["backup", "delete", "1", "--address", "127.0.0.1:1"]);
+    assert!(code == 4 && said.contains("cannot be reached"), "{said}");
+    assert_eq!(result(&local, "backup show 1")["state"], "COMPLETED");
+}
+
+#[test]
+fn dry_runs_change_nothing_and_results_are_json() {
+    let (place, _broker) = cluster();
+    let started = result(&place, "start order --count 2");
+    let key = started["processInstanceKeys"][0].as_str().unwrap();
+    await_active(&place, 2);
+    place.take_backup(1);
+    let tried = result(&place, "instances cancel order --dry-run");
+    assert_eq!(tried["processInstanceKeys"].as_array().unwrap().len(), 2);
+    assert_eq!(place.fails(&["instances", "delete", key, "--dry-run"]).0, 6);
+    for line in ["processes delete order --version 1", "restore cluster --backupId 1"] {
+        assert_eq!(result(&place, &format!("{line} --dry-run"))["dryRun"], true);
+    }
+    assert_eq!(result(&place, "backup delete 1 --dry-run")["deleted"], false);
+    let cancelled = result(&place, &format!("instances cancel {key}"));
+    assert_eq!(cancelled["processInstanceKeys"], json!([key]));
+    await_active(&place, 1);
+    result(&place, &format!("instances delete {key} --dry-run"));
+    assert!(place.skep(&["instances", "show", key]).contains(key));
+    assert!(result(&place, "messages publish paid")["messageKey"].is_string());
+    assert_eq!(result(&place, "backup delete 1")["deleted"], true);
+    let said = place.skep(&["instances", "lsit"]);
+    assert!(said.contains("the filter 'lsit'"), "{said}");
+}
+
+#[test]
+fn decisions_and_forms_are_listed() {
+    let (place, _broker) = cluster();
+    place.skep(&["init", "project"]);
+    let deployed = result(&place, "deploy project/models");
+    assert_eq!(deployed["definitions"].as_array().unwrap().len(), 5);
+    eventually(|| {
+        let said = place.skep(&["decisions"]) + &place.skep(&["forms", "list", "expense-claim"]);
+        let is_listed = said.contains("expense-policy") && said.contains("expense-claim");
+        (is_listed && !said.contains("expense-approval")).then_some(()).ok_or(said)
+    });
+}
+
+#[test]
+fn dev_is_quiet_and_stops_if_its_rest_port_is_taken() {
+    let mut place = Place::without_store(1);
+    let port = place.serve_rest();
+    let taken = TcpListener::bind(("127.0.0.1", port)).unwrap();
+    let (code, said) = place.fails(&["dev"]);
+    assert!(code == 3 && said.contains("--port"), "{said}");
+    assert!(!place.data().exists());
+    let mut broker = Running::spawn(place.command(SKEP).args(["dev", "--test", "--port", "0"]));
+    assert!(broker.line("INFO").contains("the broker is running"));
+    let export = broker.line("export SKEP_ADDRESS=");
+    user("SKEP_ADDRESS", export.split_once('=').unwrap().1).skep(&["processes"]);
+    drop(taken);
+}
