@@ -123,6 +123,7 @@ impl RestorationClient {
                 time_limit,
                 rights,
                 incomplete: None,
+                memory: skep_system::memory::Budget::default().client_pool(),
             },
             actor,
         }

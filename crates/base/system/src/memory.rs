@@ -191,7 +191,15 @@ impl Pool {
     /// Checks that there is room for the response to a read. These get half of the pool, but one
     /// alone may be larger.
     pub fn admit_read(&self, bytes: usize) -> Result<(), Exhausted> {
-        let others = self.unsent.load(Ordering::Relaxed);
+        self.admit_read_beside(self.unsent.load(Ordering::Relaxed), bytes)
+    }
+
+    /// Begins to count the rows that a read collects for its response.
+    pub fn begin_read(self: &Arc<Pool>) -> Collected {
+        Collected(0, Arc::clone(self))
+    }
+
+    fn admit_read_beside(&self, others: usize, bytes: usize) -> Result<(), Exhausted> {
         if others > self.limit / 16 && others + bytes > self.limit / 2 {
             self.refusals.fetch_add(1, Ordering::Relaxed);
             return Err(Exhausted);
@@ -207,6 +215,29 @@ impl Pool {
     /// How many requests found no room.
     pub fn refusals(&self) -> u64 {
         self.refusals.load(Ordering::Relaxed)
+    }
+}
+
+/// The bytes that a read has collected, which count as an unsent response until this is dropped.
+#[derive(Debug)]
+pub struct Collected(usize, Arc<Pool>);
+
+impl Collected {
+    /// Adds rows. A read that has become large is refused as its response would be.
+    pub fn grow(&mut self, bytes: usize) -> Result<(), Exhausted> {
+        let Collected(own, pool) = self;
+        let others = pool.unsent.fetch_add(bytes, Ordering::Relaxed) - *own;
+        *own += bytes;
+        match *own < LARGE_BYTES {
+            true => Ok(()),
+            false => pool.admit_read_beside(others, *own),
+        }
+    }
+}
+
+impl Drop for Collected {
+    fn drop(&mut self) {
+        self.1.unsent.fetch_sub(self.0, Ordering::Relaxed);
     }
 }
 
@@ -266,6 +297,16 @@ mod tests {
         assert_eq!(admits(), [false, true]);
         drop(unsent);
         assert_eq!(admits(), [true, true]);
+    }
+
+    #[test]
+    fn large_read_is_refused_while_another_one_collects_its_rows() {
+        let pool = Budget(BUDGET_BYTES_MIN).client_pool();
+        let (mut first, mut second) = (pool.begin_read(), pool.begin_read());
+        assert!(first.grow(30 << 20).is_ok() && second.grow(100).is_ok());
+        assert!(second.grow(1 << 20).is_err());
+        drop((first, second));
+        assert_eq!(pool.used(), 0);
     }
 
     #[test]

@@ -416,6 +416,7 @@ fn run(p: &mut Processing, input: &Input, watched: &mut Watched) -> Result<()> {
         }
     } else if let Some(first) = accept(p, input)? {
         p.can_wait = input.deferrable().is_some();
+        p.waits_as_a_whole = matches!(input.deferrable(), Some(Deferrable::Request(_)));
         let is_client = matches!(input, Input::Client { .. });
         evaluate(
             p,
@@ -508,7 +509,6 @@ fn evaluate(
     // What a process does by itself needs no permission.
     p.rights = None;
     p.retry = None;
-    p.can_wait = true;
     loop {
         if p.follow_ups_left == 0 || p.is_long() {
             p.leave_follow_ups();
@@ -517,6 +517,7 @@ fn evaluate(
             break;
         };
         p.follow_ups_left -= 1;
+        p.can_wait = p.waits_as_a_whole || sliced::can_wait(&next.command);
         p.source = next.position;
         p.tenant.clone_from(&next.command.tenant);
         subject = subject.of_follow_up(&next.command, p);

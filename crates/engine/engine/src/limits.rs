@@ -131,9 +131,14 @@ pub const EXPRESSION_STEPS_AT_ONCE: u64 = 3_000_000;
 /// against which the additional commits are small.
 pub const EXPRESSION_SLICE_STEPS: u64 = 1_000_000;
 
-/// How often that happens in one step, whose variables may keep changing. Further expressions run on
-/// the partition's thread.
-pub const DEFERRALS_MAX: usize = 8;
+/// The same for the further expressions of an input that has had its slice.
+pub const LATER_SLICE_STEPS: u64 = 50_000;
+
+/// How often that happens for one input. Further expressions run on the partition's thread.
+pub const DEFERRALS_MAX: usize = 128;
+
+/// How many of these may exceed the first slice, since their variables may keep changing.
+pub const LONG_DEFERRALS_MAX: usize = 8;
 
 /// Steps of expressions after which a client's request evaluates no further conditional start event,
 /// unless the step limit of an expression is higher.

@@ -94,6 +94,8 @@ pub(crate) struct Processing<'a> {
     pub slice: u64,
     /// Whether the current command can wait for a long expression.
     pub can_wait: bool,
+    /// Whether the input then waits with all its follow-up commands.
+    pub waits_as_a_whole: bool,
     /// The results of deferred expressions.
     pub resumed: Option<crate::Resumed>,
     /// The results so far.
@@ -147,6 +149,7 @@ impl<'a> Processing<'a> {
             expression_steps: 0,
             slice: u64::MAX,
             can_wait: false,
+            waits_as_a_whole: false,
             resumed: None,
             outcome: Outcome::default(),
             follow_ups: VecDeque::new(),
@@ -173,7 +176,13 @@ impl<'a> Processing<'a> {
             finished.clone_from(&resumed.finished);
         }
         let mut environment = self.config.environment(&context).fork(self.environments);
-        environment.slice = if self.can_wait { self.slice } else { u64::MAX };
+        // Many expressions below the slice must not add up.
+        let has_had_slice = self.resumed.is_some() || self.expression_steps >= self.slice;
+        environment.slice = match self.slice {
+            slice if !self.can_wait || slice == u64::MAX => u64::MAX,
+            _ if has_had_slice => limits::LATER_SLICE_STEPS,
+            slice => slice,
+        };
         environment.finished = finished;
         environment
     }

@@ -104,6 +104,11 @@ impl Finished {
     pub const fn expression(&self) -> &Expression {
         &self.deferred.expression
     }
+
+    /// The steps that it has taken.
+    pub const fn steps(&self) -> u64 {
+        self.steps
+    }
 }
 
 /// The scope of a deferred evaluation.

@@ -5,6 +5,7 @@
 
 mod backlog;
 mod class;
+mod demand;
 mod queues;
 #[cfg(test)]
 mod tests;
@@ -25,11 +26,12 @@ use skep_system::rate::{Bucket, Rate};
 pub(crate) use self::backlog::Backlog;
 pub(crate) use self::class::lane;
 pub use self::class::{Class, expires};
+use self::demand::Demand;
 use self::queues::Queues;
 pub use self::throttle::{Lag, Throttle};
 use crate::limits::{
     COMMAND_OVERHEAD_BYTES, COMMIT_TIME_MAX, FINISH_OVERDRAFT, INBOX_COMMANDS,
-    LONG_STEPS_WAITING_MAX,
+    LONG_STEPS_WAITING_MAX, QUIET_FROM, QUIET_OVERDRAFT,
 };
 use crate::turns::Lane;
 use crate::{DryRun, Refusal};
@@ -142,6 +144,7 @@ struct State {
     queues: Queues<Admitted>,
     /// The number of [`Backlog`]s of each lane that has any.
     backlogs: BTreeMap<Lane, usize>,
+    demand: Demand,
     disk: DiskSpace,
     is_paused: bool,
     is_closed: bool,
@@ -159,6 +162,7 @@ impl Admission {
             state: Mutex::new(State {
                 queues: Queues::new(now),
                 backlogs: BTreeMap::new(),
+                demand: Demand::new(now),
                 disk: DiskSpace::Enough,
                 is_paused: false,
                 is_closed: false,
@@ -172,11 +176,7 @@ impl Admission {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn is_within_write_rate(&self, class: Class) -> bool {
-        let overdraft = match class.is_new_work() {
-            true => Duration::ZERO,
-            false => FINISH_OVERDRAFT,
-        };
+    fn is_within_write_rate(&self, overdraft: Duration) -> bool {
         self.records
             .as_ref()
             .is_none_or(|records| records.has_one(Instant::now() + overdraft))
@@ -202,13 +202,22 @@ impl Admission {
         if state.is_closed {
             return Err(Refusal::NotLeader);
         }
+        let has_fixed_limit = self.records.is_some() || self.limits.waiting_max < INBOX_COMMANDS;
+        let quietness = match class.is_new_work() && has_fixed_limit {
+            true => state.demand.add(lane, now),
+            false => 0.0,
+        };
         if let Work::Command(..) = work {
+            let overdraft = match class.is_new_work() {
+                true => QUIET_OVERDRAFT.mul_f64(quietness),
+                false => FINISH_OVERDRAFT,
+            };
             if state.disk == DiskSpace::Full
                 || state.disk >= DiskSpace::Low && class::needs_space(command.intent)
             {
                 return Err(Refusal::DiskFull);
             }
-            if !is_exempt && !self.is_within_write_rate(class) {
+            if !is_exempt && !self.is_within_write_rate(overdraft) {
                 state.stats.shed += 1;
                 return Err(Refusal::WriteRate);
             }
@@ -217,7 +226,11 @@ impl Admission {
         let rivals = Class::ALL.into_iter();
         let rivals = rivals.filter(|other| class.is_new_work() || !other.is_new_work());
         let waiting: usize = rivals.map(|other| state.queues.len(other)).sum();
-        let is_full = !is_exempt && waiting >= self.limits.waiting_max as usize;
+        let places = self.limits.waiting_max as usize;
+        // Beside others, the busiest leave some places free.
+        let is_busiest = quietness > 0.0 && quietness < QUIET_FROM && places > 1;
+        let left = if is_busiest { places.div_ceil(8) } else { 0 };
+        let is_full = !is_exempt && waiting + left >= places;
         let may_shed = self.limits.is_adaptive && class.is_new_work();
         if is_full
             || may_shed && state.backlogs.get(&lane) >= Some(&LONG_STEPS_WAITING_MAX)
@@ -394,7 +407,7 @@ impl Admission {
 
     /// Whether the disk and the write rate allow an activation.
     pub fn may_activate(&self) -> bool {
-        self.disk() < DiskSpace::Full && self.is_within_write_rate(Class::Finish)
+        self.disk() < DiskSpace::Full && self.is_within_write_rate(FINISH_OVERDRAFT)
     }
 
     /// How full the disk is.

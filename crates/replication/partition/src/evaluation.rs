@@ -52,7 +52,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         }
         let failure = match result {
             Ok(evaluated) => {
-                let outcome = evaluated?.unwrap_or_else(|long| self.defer(input, long));
+                let outcome = evaluated?.or_else(|long| self.defer(input, long))?;
                 return Ok((outcome, writes));
             }
             Err(panic) => failure_of(
@@ -69,7 +69,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     }
 
     /// Sets a request, or a continuation and its chain, aside: an evaluation without effect.
-    fn defer(&mut self, input: &Input, expression: LongExpression) -> Outcome {
+    fn defer(
+        &mut self,
+        input: &Input,
+        expression: LongExpression,
+    ) -> Result<Outcome, ReplicaError> {
         match input {
             Input::Continuation { position, command } => {
                 let origin = self.own_work.origin();
@@ -79,10 +83,10 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             Input::Client {
                 command,
                 request: Some(request),
-            } => self.defer_request(command, *request, expression),
+            } => self.defer_request(command, *request, expression)?,
             _ => unreachable!("no other input is deferred"),
         }
-        Outcome::default()
+        Ok(Outcome::default())
     }
 
     fn take_failed(&mut self, failed: Failed, writes: Layer) -> (Outcome, Layer) {

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use skep_engine::owners::Target;
 use skep_engine::{Input, Outcome};
 use skep_protocol::RecordValue;
 
@@ -23,14 +24,18 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     pub(crate) fn sort_admitted(&mut self) -> Result<(), ReplicaError> {
         let mut sorted = Vec::new();
         for (ticket, target) in self.admission.unsorted() {
-            let process = target.map(|it| it.process(&self.overlay)).transpose()?;
-            let lane = process
-                .flatten()
-                .map(|(tenant, key)| Lane::of(&tenant, key.0));
-            sorted.push((ticket, lane));
+            sorted.push((ticket, self.lane_of(target)?));
         }
         self.admission.sort(sorted);
         Ok(())
+    }
+
+    /// The lane of the process that a command for an existing instance names by a key.
+    pub(crate) fn lane_of(&self, target: Option<Target>) -> Result<Option<Lane>, ReplicaError> {
+        let process = target.map(|it| it.process(&self.overlay)).transpose()?;
+        Ok(process
+            .flatten()
+            .map(|(tenant, key)| Lane::of(&tenant, key.0)))
     }
 
     /// Brings the next input that may be evaluated to the front of the queue.

@@ -25,9 +25,16 @@ pub const TURNS_AFTER: Duration = Duration::from_millis(50);
 /// The evaluation time that a quiet tenant or process may take at once, before the busy ones.
 pub const TURN_CREDIT: Duration = Duration::from_millis(100);
 
-/// How far commands for existing instances may exceed the write limit. New work is refused at any
+/// How far commands for existing instances may exceed the write limit. New work is refused at less
 /// excess, so the limit goes to them first.
 pub const FINISH_OVERDRAFT: Duration = Duration::from_secs(5);
+
+/// The same for the new work of the quietest tenant. It falls to zero for whoever asks most.
+pub const QUIET_OVERDRAFT: Duration = Duration::from_secs(4);
+
+/// The quietness from which a lane may take the last places of a fixed limit: in a single tenant,
+/// it has at most a third of the new work.
+pub const QUIET_FROM: f64 = 1.0 / 3.0;
 
 /// Due timers in memory, some 15 MB. Later ones wait in the state, in the order of their dates.
 pub const DUE_TIMERS_MAX: usize = 131_072;
@@ -142,6 +149,9 @@ pub const DUE_RECHECK_MS: i64 = 1_000;
 
 /// Milliseconds between two looks whether a long expression has its result.
 pub const LONG_STEP_POLL_MS: i64 = 5;
+
+/// Threads of a partition for long expressions, so that a shorter one need not wait for a neighbour's.
+pub const LONG_STEPS_RUNNING_MAX: usize = 4;
 
 /// Steps of a process that may wait for their long expressions before its new work is refused.
 pub const LONG_STEPS_WAITING_MAX: usize = 64;

@@ -1,5 +1,4 @@
-//! Holds the requests to evaluate a decision or an expression while a long expression runs on
-//! another thread, or waits for it.
+//! Holds a client's command while its long expression runs on another thread, or waits for one.
 //!
 //! **Invariant**: a request is answered once. While it is held, it is in no batch and has had no
 //! effect, so it can be refused.
@@ -7,14 +6,15 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use skep_engine::owners::Target;
 use skep_engine::{Deferrable, Input, LongExpression};
 use skep_protocol::{Command, RequestId};
 use skep_system::memory::Reservation;
 
-use crate::admission::Backlog;
+use crate::admission::{Backlog, Class, lane};
 use crate::limits::BULK_DELAY_MAX;
 use crate::replica::Replica;
-use crate::{Consensus, Effects, Refusal};
+use crate::{Consensus, Effects, Refusal, ReplicaError};
 
 /// A request with a long expression.
 pub(crate) struct LongRequest {
@@ -31,7 +31,10 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         command: &Command,
         request: RequestId,
         expression: LongExpression,
-    ) {
+    ) -> Result<(), ReplicaError> {
+        let lane = self
+            .lane_of(Target::of(command))?
+            .unwrap_or_else(|| lane(command));
         let held = self.long_requests.entry(request).or_insert_with(|| {
             // It is admitted already: beyond the limit, its bytes only keep other commands out.
             let mut memory = self.admission.limits.node.commands.reservation(true);
@@ -43,26 +46,29 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             }
         });
         held.command = Some(command.clone());
-        let backlog = Backlog::new(Arc::clone(&self.admission), command, None);
+        let backlog = Backlog::of_lanes(Arc::clone(&self.admission), vec![lane]);
         let long_steps = &mut self.own_work.long_steps;
         long_steps.defer(Deferrable::Request(request), expression, backlog);
+        Ok(())
     }
 
-    /// Queues the step that has a result, or whose turn it is.
+    /// Queues the steps that have a result, or whose turn it is.
     pub(crate) fn resume_long_step(&mut self) {
         while let Some(request) = self.own_work.resume() {
             let step = Deferrable::Request(request);
             let held = self.long_requests.get_mut(&request).expect("it is held");
             let has_begun = self.own_work.long_steps.resumed(step).is_some();
             // Otherwise an overload would spend all the time on callers who have left.
-            if has_begun || held.since.elapsed() < BULK_DELAY_MAX {
-                let command = held.command.take().expect("it is handed back once");
+            let command = held.command.take().expect("it is handed back once");
+            let is_late = !has_begun && held.since.elapsed() >= BULK_DELAY_MAX;
+            if is_late && Class::of(command.intent).is_new_work() {
+                self.forget_long_step(step);
+                self.effects.refuse(request, Refusal::Busy);
+            } else {
                 let request = Some(request);
-                let input = Input::Client { command, request };
-                return self.queue.push_front(input.into());
+                self.queue
+                    .push_front(Input::Client { command, request }.into());
             }
-            self.forget_long_step(step);
-            self.effects.refuse(request, Refusal::Busy);
         }
     }
 

@@ -1,28 +1,28 @@
-//! Evaluates long expressions on another thread, one at a time (docs/internals/commands.md). Their
-//! processes take turns.
+//! Evaluates long expressions on other threads (docs/internals/commands.md). A process has one at a
+//! time, and processes take turns.
 //!
 //! **Invariant**: every step that is deferred here is handed back, unless it is forgotten. The step
 //! itself waits elsewhere, so all of this may be dropped with the leadership.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
-use std::time::Instant;
 
 use skep_engine::{Deferrable, LongExpression, Resumed};
 
 use crate::admission::Backlog;
-use crate::turns::{Lane, Turns};
+use crate::limits::LONG_STEPS_RUNNING_MAX;
+use crate::turns::Lane;
 
 /// As much as a partition's thread has.
 const STACK_BYTES: usize = 8 << 20;
 
-/// The step whose turn it is.
+/// A step whose turn it is.
 #[derive(Debug)]
 struct Current {
     step: Deferrable,
     lane: Lane,
-    running: Option<(JoinHandle<Resumed>, Instant)>,
+    running: Option<JoinHandle<Resumed>>,
     resumed: Option<Arc<Resumed>>,
     /// Whether its thread has failed. The partition's own then evaluates it, and handles a panic.
     has_failed: bool,
@@ -31,15 +31,17 @@ struct Current {
 
 #[derive(Debug, Default)]
 pub(crate) struct LongSteps {
-    current: Option<Current>,
-    /// Their expressions are dropped, since they hold the values of variables.
-    waiting: Turns<Deferrable>,
+    current: Vec<Current>,
+    /// Their expressions are dropped, since they hold the values of variables. No queue is empty.
+    waiting: BTreeMap<Lane, VecDeque<Deferrable>>,
+    /// The lanes of these queues, in the order of their turns.
+    order: VecDeque<Lane>,
     backlogs: BTreeMap<Deferrable, Backlog>,
 }
 
 impl LongSteps {
     fn current(&self, step: Deferrable) -> Option<&Current> {
-        self.current.as_ref().filter(|it| it.step == step)
+        self.current.iter().find(|it| it.step == step)
     }
 
     /// Whether [`LongSteps::poll`] has to be called again.
@@ -62,57 +64,85 @@ impl LongSteps {
         let lane = backlog.process();
         self.backlogs.insert(step, backlog);
         if self.current(step).is_none() {
-            self.waiting.push(lane, step);
-            if self.current.is_some() || self.waiting.len() > 1 {
-                return;
+            let queue = self.waiting.entry(lane).or_default();
+            if queue.is_empty() {
+                self.order.push_back(lane);
             }
-            self.begin_turn();
+            queue.push_back(step);
+            self.begin_turns();
         }
+        let Some(current) = self.current.iter_mut().find(|it| it.step == step) else {
+            return;
+        };
         let thread = thread::Builder::new().name("expression".to_owned());
         let thread = thread.stack_size(STACK_BYTES).spawn(|| {
             skep_governor::lower_thread_priority(skep_governor::BACKGROUND_NICENESS);
             expression.run()
         });
-        let current = self.current.as_mut().expect("it is its turn");
         current.has_failed = thread.is_err();
-        current.running = thread.ok().map(|thread| (thread, Instant::now()));
-        current.is_handed_back = false;
+        (current.running, current.is_handed_back) = (thread.ok(), false);
     }
 
-    fn begin_turn(&mut self) {
-        self.current = self.waiting.fairest().map(|(lane, step)| Current {
-            step,
-            lane,
-            running: None,
-            resumed: None,
-            has_failed: false,
-            is_handed_back: false,
-        });
-        if let Some(current) = &self.current {
-            self.waiting.remove(current.step);
+    /// One thread is left for another tenant.
+    fn has_thread_for(&self, lane: Lane) -> bool {
+        let of_tenant = self
+            .current
+            .iter()
+            .filter(|it| it.lane.of_tenant() == lane.of_tenant());
+        of_tenant.count() + 1 < LONG_STEPS_RUNNING_MAX
+            && self.current.iter().all(|it| it.lane != lane)
+    }
+
+    fn begin_turns(&mut self) {
+        while self.current.len() < LONG_STEPS_RUNNING_MAX
+            && let Some(place) = self.order.iter().position(|it| self.has_thread_for(*it))
+            && let Some(lane) = self.order.remove(place)
+        {
+            let mut queue = self.waiting.remove(&lane).expect("it is in the order");
+            self.current.push(Current {
+                step: queue.pop_front().expect("no queue is empty"),
+                lane,
+                running: None,
+                resumed: None,
+                has_failed: false,
+                is_handed_back: false,
+            });
+            if !queue.is_empty() {
+                self.waiting.insert(lane, queue);
+                self.order.push_back(lane);
+            }
         }
     }
 
     /// A step that should be evaluated again: it has a result, or it is its turn.
     pub fn poll(&mut self) -> Option<Deferrable> {
-        if self.current.is_none() {
-            self.begin_turn();
-        }
-        let current = self.current.as_mut().filter(|it| !it.is_handed_back)?;
-        if let Some((thread, begun)) = current.running.take_if(|it| it.0.is_finished()) {
-            self.waiting.charge(current.lane, begun.elapsed());
+        self.begin_turns();
+        let is_ready = |it: &&mut Current| {
+            !it.is_handed_back && it.running.as_ref().is_none_or(JoinHandle::is_finished)
+        };
+        let current = self.current.iter_mut().find(is_ready)?;
+        if let Some(thread) = current.running.take() {
             current.resumed = thread.join().ok().map(Arc::new);
             current.has_failed = current.resumed.is_none();
         }
-        current.is_handed_back = current.running.is_none();
-        current.is_handed_back.then_some(current.step)
+        current.is_handed_back = true;
+        Some(current.step)
     }
 
     /// Forgets a step that has been evaluated or refused.
     pub fn forget(&mut self, step: Deferrable) {
-        if self.backlogs.remove(&step).is_some() {
-            self.current.take_if(|it| it.step == step);
-            self.waiting.remove(step);
+        let Some(backlog) = self.backlogs.remove(&step) else {
+            return;
+        };
+        let lane = backlog.process();
+        if self.current(step).is_some() {
+            self.current.retain(|it| it.step != step);
+        } else if let Some(queue) = self.waiting.get_mut(&lane) {
+            queue.retain(|it| *it != step);
+            if queue.is_empty() {
+                self.waiting.remove(&lane);
+                self.order.retain(|it| *it != lane);
+            }
         }
     }
 }

@@ -203,14 +203,15 @@ impl OwnWork {
         self.long_steps.defer(step, expression, backlog);
     }
 
-    /// Continues such a chain, if one can go on. If it is the turn of a request, returns that.
+    /// Continues the chains that can go on, until it finds a request that can.
     pub fn resume(&mut self) -> Option<RequestId> {
-        match self.long_steps.poll()? {
-            Deferrable::Request(request) => Some(request),
-            Deferrable::Continuation(position) => {
-                let chain = self.deferred.remove(&position);
-                self.chains.push_front(chain.expect("it was deferred"));
-                None
+        loop {
+            match self.long_steps.poll()? {
+                Deferrable::Request(request) => return Some(request),
+                Deferrable::Continuation(position) => {
+                    let chain = self.deferred.remove(&position);
+                    self.chains.push_front(chain.expect("it was deferred"));
+                }
             }
         }
     }

@@ -30,13 +30,98 @@ impl Lane {
             subject: hasher.hash_one(subject),
         }
     }
+
+    /// The lane that stands for all of its tenant.
+    pub const fn of_tenant(self) -> Lane {
+        Lane { subject: 0, ..self }
+    }
 }
 
 #[derive(Debug, Default)]
-struct Account {
+struct Account<I> {
     waiting: usize,
     /// The virtual time at which its next turn begins.
     start: Duration,
+    inner: I,
+}
+
+/// One level of the sharing: among tenants, or among the lanes of one.
+#[derive(Debug)]
+struct Shares<I> {
+    accounts: BTreeMap<u64, Account<I>>,
+    /// Those with items, by the start of their turn.
+    ready: BTreeSet<(Duration, u64)>,
+    /// Virtual time: what one has had that was always waiting.
+    clock: Duration,
+    /// The number of accounts at which idle ones are dropped.
+    prunes_at: usize,
+}
+
+impl<I> Default for Shares<I> {
+    fn default() -> Shares<I> {
+        Shares {
+            accounts: BTreeMap::new(),
+            ready: BTreeSet::new(),
+            clock: TURN_CREDIT,
+            prunes_at: IDLE_LANES,
+        }
+    }
+}
+
+impl<I: Default> Shares<I> {
+    fn add(&mut self, key: u64) -> &mut Account<I> {
+        if self.accounts.len() >= self.prunes_at {
+            self.accounts
+                .retain(|_, it| it.waiting > 0 || it.start > self.clock);
+            self.prunes_at = 2 * self.accounts.len() + IDLE_LANES;
+        }
+        let account = self.accounts.entry(key).or_default();
+        account.waiting += 1;
+        if account.waiting == 1 {
+            account.start = account.start.max(self.clock - TURN_CREDIT);
+            self.ready.insert((account.start, key));
+        }
+        account
+    }
+
+    fn remove(&mut self, key: u64) -> &mut Account<I> {
+        let account = self.accounts.get_mut(&key).expect("it has an item");
+        account.waiting -= 1;
+        if account.waiting == 0 {
+            self.ready.remove(&(account.start, key));
+        }
+        account
+    }
+
+    fn first(&self) -> Option<(u64, &I)> {
+        let (_, key) = self.ready.first()?;
+        Some((*key, &self.accounts[key].inner))
+    }
+
+    fn waiting(&self, key: u64) -> usize {
+        self.accounts.get(&key).map_or(0, |it| it.waiting)
+    }
+
+    /// How many would wait if this one did.
+    fn rivals(&self, key: u64) -> usize {
+        self.ready.len() + usize::from(self.waiting(key) == 0)
+    }
+
+    fn charge(&mut self, key: u64, took: Duration) -> &mut I {
+        let rivals = self.rivals(key) as u32;
+        let account = self.accounts.entry(key).or_default();
+        let start = account.start.max(self.clock - TURN_CREDIT);
+        let before = std::mem::replace(&mut account.start, start + took);
+        self.clock = self.clock.max(start);
+        if account.waiting > 0 {
+            self.ready.remove(&(before, key));
+            self.ready.insert((account.start, key));
+        } else {
+            // Otherwise ever new ones would stop the clock, and starve those that are ahead of it.
+            self.clock += took / rivals;
+        }
+        &mut account.inner
+    }
 }
 
 /// Waiting items, which are their own order of arrival.
@@ -44,15 +129,9 @@ struct Account {
 pub(crate) struct Turns<T> {
     arrivals: BTreeMap<T, Lane>,
     by_lane: BTreeSet<(Lane, T)>,
-    accounts: BTreeMap<Lane, Account>,
-    /// The lanes with items, by the start of their turn.
-    ready: BTreeSet<(Duration, Lane)>,
-    /// The number of these lanes, by tenant.
-    tenants: BTreeMap<u64, u32>,
-    /// Virtual time: what a tenant has had that was always waiting.
-    clock: Duration,
-    /// The number of accounts at which idle ones are dropped.
-    prunes_at: usize,
+    tenants: Shares<Shares<()>>,
+    /// The number of lanes with items.
+    lanes: usize,
 }
 
 impl<T> Default for Turns<T> {
@@ -60,11 +139,8 @@ impl<T> Default for Turns<T> {
         Turns {
             arrivals: BTreeMap::new(),
             by_lane: BTreeSet::new(),
-            accounts: BTreeMap::new(),
-            ready: BTreeSet::new(),
-            tenants: BTreeMap::new(),
-            clock: TURN_CREDIT,
-            prunes_at: IDLE_LANES,
+            tenants: Shares::default(),
+            lanes: 0,
         }
     }
 }
@@ -83,8 +159,8 @@ impl<T: Ord + Copy> Turns<T> {
     }
 
     /// The number of lanes with items.
-    pub fn lanes(&self) -> usize {
-        self.ready.len()
+    pub const fn lanes(&self) -> usize {
+        self.lanes
     }
 
     /// Adds an item that is not waiting yet.
@@ -92,35 +168,16 @@ impl<T: Ord + Copy> Turns<T> {
         let earlier = self.arrivals.insert(item, lane);
         assert!(earlier.is_none(), "an item waits once");
         self.by_lane.insert((lane, item));
-        let floor = self.clock - TURN_CREDIT;
-        if self.accounts.len() >= self.prunes_at {
-            self.accounts
-                .retain(|_, it| it.waiting > 0 || it.start > floor + TURN_CREDIT);
-            self.prunes_at = 2 * self.accounts.len() + IDLE_LANES;
-        }
-        let account = self.accounts.entry(lane).or_default();
-        account.waiting += 1;
-        if account.waiting == 1 {
-            account.start = account.start.max(floor);
-            self.ready.insert((account.start, lane));
-            *self.tenants.entry(lane.tenant).or_default() += 1;
-        }
+        let account = self.tenants.add(lane.tenant).inner.add(lane.subject);
+        self.lanes += usize::from(account.waiting == 1);
     }
 
     /// Removes an item, and returns its lane.
     pub fn remove(&mut self, item: T) -> Option<Lane> {
         let lane = self.arrivals.remove(&item)?;
         self.by_lane.remove(&(lane, item));
-        let account = self.accounts.get_mut(&lane).expect("it has an item");
-        account.waiting -= 1;
-        if account.waiting == 0 {
-            self.ready.remove(&(account.start, lane));
-            let lanes = self.tenants.get_mut(&lane.tenant).expect("it has a lane");
-            *lanes -= 1;
-            if *lanes == 0 {
-                self.tenants.remove(&lane.tenant);
-            }
-        }
+        let account = self.tenants.remove(lane.tenant).inner.remove(lane.subject);
+        self.lanes -= usize::from(account.waiting == 0);
         Some(lane)
     }
 
@@ -130,45 +187,34 @@ impl<T: Ord + Copy> Turns<T> {
         Some((*lane, *item))
     }
 
-    /// The first item of the lane that has had the least time.
+    /// The first item of the lane that has had the least time, in the tenant that has.
     pub fn fairest(&self) -> Option<(Lane, T)> {
-        let ((_, lane), (_, oldest)) = (self.ready.first()?, self.oldest()?);
-        self.by_lane.range((*lane, oldest)..).next().copied()
-    }
-
-    /// The tenants that would wait if this lane did, and the lanes of its own.
-    fn rivals(&self, lane: Lane) -> (u32, u32) {
-        let lanes = self.tenants.get(&lane.tenant).copied().unwrap_or(0);
-        let tenants = self.tenants.len() as u32 + u32::from(lanes == 0);
-        (tenants, lanes + u32::from(self.waiting(lane) == 0))
+        let (tenant, lanes) = self.tenants.first()?;
+        let ((subject, ()), (_, oldest)) = (lanes.first()?, self.oldest()?);
+        let lane = Lane { tenant, subject };
+        self.by_lane.range((lane, oldest)..).next().copied()
     }
 
     /// The number of a lane's items.
     pub fn waiting(&self, lane: Lane) -> usize {
-        self.accounts.get(&lane).map_or(0, |it| it.waiting)
+        let tenant = self.tenants.accounts.get(&lane.tenant);
+        tenant.map_or(0, |it| it.inner.waiting(lane.subject))
     }
 
     /// Whether a lane fills its share of so many places. A tenant's first item always has one.
     pub fn fills_share(&self, lane: Lane, places: usize) -> bool {
-        let (tenants, lanes) = self.rivals(lane);
-        self.tenants.contains_key(&lane.tenant)
-            && self.waiting(lane) >= places / tenants as usize / lanes as usize
+        let tenant = self.tenants.accounts.get(&lane.tenant);
+        tenant.filter(|it| it.waiting > 0).is_some_and(|it| {
+            let share = places / self.tenants.rivals(lane.tenant) / it.inner.rivals(lane.subject);
+            self.waiting(lane) >= share
+        })
     }
 
     /// Accounts for the evaluation of an item of a lane.
     pub fn charge(&mut self, lane: Lane, took: Duration) {
-        let (tenants, lanes) = self.rivals(lane);
-        let account = self.accounts.entry(lane).or_default();
-        let start = account.start.max(self.clock - TURN_CREDIT);
-        let before = std::mem::replace(&mut account.start, start + took * lanes);
-        self.clock = self.clock.max(start);
-        if account.waiting > 0 {
-            self.ready.remove(&(before, lane));
-            self.ready.insert((account.start, lane));
-        } else {
-            // Otherwise ever new lanes would stop the clock, and starve those that are ahead of it.
-            self.clock += took / tenants;
-        }
+        self.tenants
+            .charge(lane.tenant, took)
+            .charge(lane.subject, took);
     }
 }
 
@@ -238,6 +284,17 @@ mod tests {
             turns.charge(first, MS);
             turns.push(lane("a", name), name);
         }
-        assert!(turns.accounts.len() < 200, "{}", turns.accounts.len());
+        let accounts = turns.tenants.first().unwrap().1.accounts.len();
+        assert!(accounts < 200, "{accounts}");
+    }
+
+    #[test]
+    fn tenant_does_not_wait_for_the_first_turns_of_all_processes_of_another() {
+        let (mut turns, quiet) = (Turns::default(), lane("b", 1));
+        (0..30).for_each(|name| turns.push(lane("a", name), name));
+        turns.charge(quiet, MS);
+        turns.charge(lane("a", 0), 100 * MS);
+        turns.push(quiet, 30);
+        assert_eq!(turns.fairest(), Some((quiet, 30)));
     }
 }

@@ -141,6 +141,7 @@ impl Asked {
             rights: self.caller.rights(),
             incomplete: Some(Arc::clone(&self.incomplete)),
             time_limit: self.gateway.config.request_timeout,
+            memory: Arc::clone(&self.gateway.config.capacity.memory),
         }
     }
 

@@ -1,20 +1,23 @@
 //! Keeps long expressions off the partition's thread (docs/internals/commands.md).
 //!
-//! An evaluation ends before a follow-up command with such an expression, which so becomes a
-//! continuation. That continuation then gives its expression to the caller, and has no effect until
-//! it is evaluated again with the result. So does a request to evaluate a decision or an expression.
+//! An input with such an expression gives it to the caller, and has no effect until it is evaluated
+//! again with the result. A client's command waits as a whole. Other inputs cannot wait, so their
+//! evaluation ends before the step with the expression, which becomes a continuation.
+//!
+//! **Invariant**: an instance waits for an expression only before the activation of an element.
+//! Anywhere else, an event could undo what was acknowledged, such as the completion of a job.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 
 use skep_feel::{Deferred, Finished};
-use skep_protocol::{Intent, Position, RecordValue, RequestId};
+use skep_protocol::{Command, Intent, Position, ProcessInstanceIntent, RecordValue, RequestId};
 use skep_state::Txn;
 
 use super::{Engine, Input, Watched, run};
 use crate::banned::Banned;
 use crate::context::Resumed;
-use crate::limits::{DEFERRALS_MAX, EXPRESSION_SLICE_STEPS, FOLLOW_UPS_MAX};
+use crate::limits::{DEFERRALS_MAX, EXPRESSION_SLICE_STEPS, FOLLOW_UPS_MAX, LONG_DEFERRALS_MAX};
 use crate::processing::Result;
 use crate::remembered::Remembered;
 use crate::subject::Watch;
@@ -25,7 +28,7 @@ use crate::{Context, Outcome};
 pub enum Deferrable {
     /// The follow-up command at this position.
     Continuation(Position),
-    /// A request that changes no instance, so that other commands may overtake it.
+    /// A client's command. Until it is answered, others may overtake it.
     Request(RequestId),
 }
 
@@ -33,15 +36,30 @@ impl Input {
     /// Its name, if it can wait for a long expression.
     pub fn deferrable(&self) -> Option<Deferrable> {
         match self {
-            Input::Continuation { position, .. } => Some(Deferrable::Continuation(*position)),
-            Input::Client { command, request } => match command.intent {
-                Intent::DecisionEvaluation(_) | Intent::Expression(_) => {
-                    request.map(Deferrable::Request)
-                }
-                _ => None,
-            },
+            Input::Continuation { position, command } => {
+                can_wait(command).then_some(Deferrable::Continuation(*position))
+            }
+            // An activation may have claimed a waiting worker, and evaluates no expression.
+            Input::Client { command, .. } if matches!(command.intent, Intent::JobBatch(_)) => None,
+            Input::Client { request, .. } if !adds_definitions(self) => {
+                request.map(Deferrable::Request)
+            }
             _ => None,
         }
+    }
+}
+
+/// Whether a follow-up command can wait as a continuation.
+pub(super) fn can_wait(step: &Command) -> bool {
+    step.intent == ProcessInstanceIntent::ActivateElement.into()
+}
+
+/// Its expressions are compiled anew in each attempt, so no result would be valid for the next.
+fn adds_definitions(input: &Input) -> bool {
+    match input.command().map(|command| &command.value) {
+        Some(RecordValue::ProcessInstanceCreation(creation)) => !creation.past.is_empty(),
+        Some(RecordValue::Deployment(_)) => true,
+        _ => false,
     }
 }
 
@@ -75,15 +93,23 @@ impl Engine {
         watch: &mut dyn Watch,
         resumed: Option<&Resumed>,
     ) -> Result<std::result::Result<Outcome, LongExpression>> {
-        // Later steps must not get the time and the seed of a resumed one.
-        let mut follow_ups = resumed.map_or(FOLLOW_UPS_MAX, |_| 0);
+        let is_request = matches!(input.deferrable(), Some(Deferrable::Request(_)));
+        // Later steps must not get the time and the seed of a resumed continuation.
+        let mut follow_ups = resumed
+            .filter(|_| !is_request)
+            .map_or(FOLLOW_UPS_MAX, |_| 0);
+        let finished = resumed.map_or(&[][..], |it| &it.finished);
+        let long = finished
+            .iter()
+            .filter(|it| it.steps() > EXPRESSION_SLICE_STEPS);
+        let may_defer = finished.len() < DEFERRALS_MAX && long.count() < LONG_DEFERRALS_MAX;
         loop {
             self.subject = None;
             let buffers = std::mem::take(&mut self.buffers);
             let (mut p, subject) = self.begin(txn, context);
             p.reuse(buffers);
             (p.follow_ups_left, p.resumed) = (follow_ups, resumed.cloned());
-            if resumed.is_none_or(|it| it.finished.len() < DEFERRALS_MAX) {
+            if may_defer {
                 p.slice = EXPRESSION_SLICE_STEPS;
             }
             let watched = &mut Watched { watch, subject };
@@ -101,7 +127,7 @@ impl Engine {
             let begun = follow_ups - p.follow_ups_left;
             txn.revert();
             self.forget_effects_of(input);
-            let Some(before) = begun.checked_sub(1) else {
+            let Some(before) = begun.checked_sub(1).filter(|_| !is_request) else {
                 let before = resumed.cloned().unwrap_or_else(|| Resumed::of(context));
                 return Ok(Err(LongExpression { deferred, before }));
             };
@@ -111,12 +137,7 @@ impl Engine {
 
     /// Keeps the compiled definitions if it can, since a result is valid only for its own.
     fn forget_effects_of(&mut self, input: &Input) {
-        let adds_definitions = match input.command().map(|command| &command.value) {
-            Some(RecordValue::ProcessInstanceCreation(creation)) => !creation.past.is_empty(),
-            Some(RecordValue::Deployment(_)) => true,
-            _ => false,
-        };
-        if adds_definitions {
+        if adds_definitions(input) {
             self.definitions.clear();
         }
         (self.banned, self.remembered) = (Banned::default(), Remembered::default());

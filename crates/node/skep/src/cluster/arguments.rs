@@ -117,7 +117,11 @@ mod tests {
 
     fn parse(line: &str) -> Option<Target> {
         let words = ["skep", "cluster"].into_iter().chain(line.split(' '));
-        let Command::Cluster(arguments) = crate::usage::parse(words.map(Into::into)).ok()?.command
+        let Command::Cluster(arguments) = crate::usage::parse(words.map(Into::into))
+            .ok()?
+            .with_addresses(&[])
+            .ok()?
+            .command
         else {
             panic!("{line} is another command");
         };

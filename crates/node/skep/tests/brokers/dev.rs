@@ -139,3 +139,22 @@ fn files_that_lead_to_settings_of_a_broker_are_read() {
         assert!(root.join("elsewhere/partitions").is_dir(), "{main}");
     }
 }
+
+#[test]
+fn work_after_a_suspension_of_the_machine_has_the_present_time() {
+    let mut place = project(1);
+    place.serve_rest();
+    let suspended = crate::overload::fault_file(&mut place, "suspended");
+    let _broker = start(&place);
+    deploy(&place);
+    std::fs::write(suspended, "").unwrap();
+    place.insist(&["start", "order"]);
+    let started = crate::sinks::eventually(|| {
+        let found = place.run(&["instances", "--json"]).stdout;
+        let found: serde_json::Value = serde_json::from_slice(&found).unwrap_or_default();
+        let date = found[0]["startDate"].as_str().unwrap_or_default();
+        date.parse::<jiff::Timestamp>().map_err(|it| it.to_string())
+    });
+    let ahead = started.duration_since(jiff::Timestamp::now());
+    assert!(ahead.as_hours() >= 23, "{ahead:?}");
+}

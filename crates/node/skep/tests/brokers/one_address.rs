@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::common::orders::deploy;
 use crate::common::{Place, Running, SKEP, text_of};
-use crate::sinks::servers::eventually;
+use crate::sinks::eventually;
 
 const VARIABLES: [&str; 3] = ["ZEEBE_ADDRESS", "CAMUNDA_REST_ADDRESS", "SKEP_MANAGEMENT"];
 
@@ -32,7 +32,9 @@ fn await_active(place: &Place, count: usize) {
     eventually(|| {
         let found = result(place, "instances list --state active");
         let found = found.as_array().unwrap().len();
-        (found == count).then_some(()).ok_or(format!("{found} are active"))
+        (found == count)
+            .then_some(())
+            .ok_or(format!("{found} are active"))
     });
 }
 
@@ -79,9 +81,10 @@ fn the_one_address_wins_over_the_variables_of_another_cluster() {
 fn port_of_another_cluster_is_not_used() {
     let (local, _broker) = cluster();
     local.take_backup(1);
+    let port: u16 = local.variable("MANAGEMENT_SERVER_PORT").parse().unwrap();
     let ports = json!({
         "rest": {"port": 1, "tls": false},
-        "management": {"port": local.management_port, "tls": false},
+        "management": {"port": port, "tls": false},
     });
     let body = json!({"api": "rest", "ports": ports, "node": "remote", "cluster": "remote"});
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -112,10 +115,16 @@ fn dry_runs_change_nothing_and_results_are_json() {
     let tried = result(&place, "instances cancel order --dry-run");
     assert_eq!(tried["processInstanceKeys"].as_array().unwrap().len(), 2);
     assert_eq!(place.fails(&["instances", "delete", key, "--dry-run"]).0, 6);
-    for line in ["processes delete order --version 1", "restore cluster --backupId 1"] {
+    for line in [
+        "processes delete order --version 1",
+        "restore cluster --backupId 1",
+    ] {
         assert_eq!(result(&place, &format!("{line} --dry-run"))["dryRun"], true);
     }
-    assert_eq!(result(&place, "backup delete 1 --dry-run")["deleted"], false);
+    assert_eq!(
+        result(&place, "backup delete 1 --dry-run")["deleted"],
+        false
+    );
     let cancelled = result(&place, &format!("instances cancel {key}"));
     assert_eq!(cancelled["processInstanceKeys"], json!([key]));
     await_active(&place, 1);
@@ -136,7 +145,9 @@ fn decisions_and_forms_are_listed() {
     eventually(|| {
         let said = place.skep(&["decisions"]) + &place.skep(&["forms", "list", "expense-claim"]);
         let is_listed = said.contains("expense-policy") && said.contains("expense-claim");
-        (is_listed && !said.contains("expense-approval")).then_some(()).ok_or(said)
+        (is_listed && !said.contains("expense-approval"))
+            .then_some(())
+            .ok_or(said)
     });
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use skep_protocol::{Command, RecordValue};
 
 use super::Admission;
-use super::class::{lane, process_lane};
+use super::class::process_lane;
 use crate::turns::Lane;
 
 /// One waiting step, until this is dropped.
@@ -24,12 +24,16 @@ impl Backlog {
                 process_lane(&step.tenant, &it.bpmn_process_id, 0),
                 process_lane(&step.tenant, "", it.process_definition_key),
             ],
-            RecordValue::DecisionEvaluation(_) | RecordValue::Expression(_) => vec![lane(step)],
             _ => vec![Lane::of(&step.tenant, ())],
         };
         if let Some(origin) = origin.filter(|origin| !lanes.contains(origin)) {
             lanes.push(origin);
         }
+        Backlog::of_lanes(admission, lanes)
+    }
+
+    /// The same for a client's command.
+    pub fn of_lanes(admission: Arc<Admission>, lanes: Vec<Lane>) -> Backlog {
         let mut state = admission.state();
         for lane in &lanes {
             *state.backlogs.entry(*lane).or_default() += 1;

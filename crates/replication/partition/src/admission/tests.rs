@@ -160,3 +160,44 @@ fn waiting_long_steps_refuse_the_starts_of_their_process_only() {
     waiting.clear();
     assert!(admission.state().backlogs.is_empty());
 }
+
+fn start_of(process: &str) -> Command {
+    let value = ProcessInstanceCreation {
+        bpmn_process_id: process.into(),
+        ..Default::default()
+    };
+    Command::new(Key::NONE, ProcessInstanceCreationIntent::Create, value)
+}
+
+#[test]
+fn write_rate_refuses_a_busy_process_before_a_quiet_one() {
+    let admission = Admission::new(FlowControl {
+        records_per_second: Some(1),
+        ..FlowControl::default()
+    });
+    (0..1_000).for_each(|_| drop(submit(&admission, start_of("busy"))));
+    admission.wrote(1);
+    assert_eq!(
+        submit(&admission, start_of("busy")),
+        Err(Refusal::WriteRate)
+    );
+    submit(&admission, start_of("quiet")).unwrap();
+}
+
+#[test]
+fn busy_process_leaves_a_place_of_a_fixed_limit_to_a_quiet_one() {
+    let admission = Admission::new(FlowControl {
+        waiting_max: 4,
+        is_adaptive: false,
+        ..FlowControl::default()
+    });
+    let offer =
+        |process, count| (0..count).for_each(|_| drop(submit(&admission, start_of(process))));
+    offer("busy", 1_000);
+    offer("quiet", 100);
+    admission.take_all();
+    offer("busy", 1_000);
+    assert_eq!(admission.waiting(), 3);
+    submit(&admission, start_of("quiet")).unwrap();
+    assert_eq!(submit(&admission, start_of("quiet")), Err(Refusal::Busy));
+}

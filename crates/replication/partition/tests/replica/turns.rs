@@ -9,8 +9,8 @@ use skep_bpmn::shapes::large;
 use skep_partition::limits::BATCHES_IN_FLIGHT_MAX;
 use skep_partition::{ConsensusEvent, Event, Refusal};
 use skep_protocol::{
-    Command, ExpressionIntent, Key, LogEntry, MessageIntent, ProcessInstanceCreationIntent,
-    RecordType, RecordValue, TimerIntent, values,
+    Command, ExpressionIntent, JobIntent, Key, LogEntry, MessageIntent,
+    ProcessInstanceCreationIntent, RecordType, RecordValue, TimerIntent, values,
 };
 
 /// Starts an instance that runs through a loop without end.
@@ -78,18 +78,19 @@ fn clients_are_answered_despite_an_endless_loop() {
     }
 }
 
+const SCRIPT: &str =
+    r#"<zeebe:script expression="=sum(for i in 1..size return i)" resultVariable="sum"/>"#;
+
 /// A leader with process `p`, whose script adds the numbers up to `size`.
 fn with_long_expressions(log: &[Bytes]) -> Place {
     let mut place = Place::new(log);
     place.replica.go_by_clock();
     place.lead();
     if log.is_empty() {
-        let script =
-            r#"<zeebe:script expression="=sum(for i in 1..size return i)" resultVariable="sum"/>"#;
         let process = ProcessBuilder::new("p")
             .start()
             .element("scriptTask", "step", "");
-        place.deploy(&process.extension(script).end().xml());
+        place.deploy(&process.extension(SCRIPT).end().xml());
     }
     place
 }
@@ -133,14 +134,47 @@ fn nobody_waits_for_long_expressions_and_their_results_are_the_same() {
 }
 
 #[test]
-fn new_leader_evaluates_a_deferred_expression() {
+fn new_leader_evaluates_an_expression_that_a_timer_has_deferred() {
     let mut place = with_long_expressions(&[]);
-    let creation = place.submit(Place::creation(r#"{"size":400000}"#));
-    let proposed = place.run();
-    place.commit_all(proposed);
-    assert!(place.answer(creation).unwrap().is_ok());
+    let process = ProcessBuilder::new("p").start().timer_catch("wait", "PT1S");
+    let process = process.element("scriptTask", "step", "").extension(SCRIPT);
+    place.deploy(&process.end().xml());
+    place.try_create(r#"{"size":400000}"#).unwrap();
+    let before = place.log.len();
+    while place.log.len() == before {
+        place.now += 500;
+        let proposed = place.run();
+        place.commit_all(proposed.into_iter().take(1).collect());
+    }
     let mut next = with_long_expressions(&place.log);
     assert_eq!(results(&mut next, 1), ["80000200000"]);
+}
+
+/// Otherwise a boundary event could discard the result of an acknowledged completion.
+#[test]
+fn completion_takes_effect_together_with_its_long_output_mapping() {
+    let mut place = with_long_expressions(&[]);
+    let output = r#"<zeebe:ioMapping><zeebe:output source="=sum(for i in 1..size return i)" target="sum"/></zeebe:ioMapping>"#;
+    let process = ProcessBuilder::new("p")
+        .start()
+        .service_task("task", "work");
+    place.deploy(&process.extension(output).end().xml());
+    place.create();
+    let value = values::Job {
+        variables: r#"{"size":400000}"#.into(),
+        ..Default::default()
+    };
+    let completion = Command::new(place.activate()[0], JobIntent::Complete, value);
+    let request = place.submit(completion);
+    let before = place.log.len();
+    while place.answer(request).is_none() {
+        assert_eq!(place.log.len(), before);
+        place.settle();
+        std::thread::yield_now();
+    }
+    assert!(place.answer(request).unwrap().is_ok());
+    assert_eq!(place.log.len(), before + 1);
+    assert_eq!(results(&mut place, 1), ["80000200000"]);
 }
 
 /// A request for the sum of the numbers up to `size`.

@@ -54,6 +54,8 @@ pub struct Indexes {
     pub rights: Option<Arc<Rights>>,
     /// Notes answers that lack history. Without it, they are errors.
     pub incomplete: Option<Arc<Incomplete>>,
+    /// Counts the rows of a page while it is collected.
+    pub memory: Arc<skep_system::memory::Pool>,
 }
 
 impl Indexes {

@@ -27,18 +27,24 @@ fn beside(name: &str) -> PathBuf {
 
 /// The broker's disk stalls while the returned file exists.
 fn stall_file(place: &mut Place) -> PathBuf {
-    let (library, file) = (
-        place.data().with_file_name("stall.so"),
-        place.data().with_file_name("stall"),
-    );
+    fault_file(place, "stall")
+}
+
+/// Preloads the C library with this name, whose fault lasts while the returned file exists.
+pub fn fault_file(place: &mut Place, name: &str) -> PathBuf {
+    let file = place.data().with_file_name(name);
+    let library = file.with_extension("so");
     let built = Command::new("cc")
         .args(["-shared", "-fPIC", "-o"])
         .arg(&library)
-        .arg(beside("stall.c"))
+        .arg(beside(&format!("{name}.c")))
         .status();
     assert!(built.unwrap().success());
     place.set("LD_PRELOAD", library.to_str().unwrap());
-    place.set("STALL_FILE", file.to_str().unwrap());
+    place.set(
+        &format!("{}_FILE", name.to_uppercase()),
+        file.to_str().unwrap(),
+    );
     file
 }
 

@@ -6,9 +6,11 @@
 use futures::future::try_join_all;
 use skep_protocol::PartitionId;
 use skep_query::{Found, Item, Paging, Search, SearchRequest, compare_places};
+use skep_system::memory::Collected;
 use tokio::time::timeout;
 
 use super::{Indexes, timed_out};
+use crate::failure::Failure;
 use crate::limits::PAGE_BYTES_MAX;
 use crate::rest::problem::Problem;
 
@@ -85,6 +87,12 @@ impl Indexes {
             .iter()
             .map(|partition| self.search(*partition, search.clone()));
         let answers = try_join_all(answers).await?;
+        let mut collected = self.memory.begin_read();
+        let count = |found: &Found| collected.grow(bytes_of(found));
+        answers
+            .iter()
+            .try_for_each(count)
+            .map_err(Failure::Memory)?;
         let mut page = Found {
             total: answers.iter().map(|found| found.total).sum(),
             is_more: answers.iter().any(|found| found.is_more),
@@ -92,7 +100,7 @@ impl Indexes {
         };
         let sources = partitions.iter().zip(answers);
         let sources = sources.map(|(partition, found)| Source::new(*partition, found, search));
-        let filled = self.fill(&mut page, sources.collect(), search, prepare);
+        let filled = self.fill(&mut page, sources.collect(), search, prepare, collected);
         timeout(self.time_limit, filled).await.map_err(|_| {
             timed_out("The page was not read in time. Lower page.limit.".to_owned())
         })??;
@@ -108,6 +116,7 @@ impl Indexes {
         mut sources: Vec<Source>,
         search: &Search,
         prepare: impl Fn(&mut String) + Send + Sync,
+        mut collected: Collected,
     ) -> Result<(), Problem> {
         let mut bytes = 0;
         for remaining in (0..search.limit).rev() {
@@ -130,6 +139,7 @@ impl Indexes {
                     None => rest.after = Some(row.place.clone()),
                 }
                 let found = self.search(source.partition, rest).await?;
+                collected.grow(bytes_of(&found)).map_err(Failure::Memory)?;
                 *source = Source::new(source.partition, found, search);
             }
             if let [_, .., previous] = &mut page.items[..] {
@@ -139,6 +149,10 @@ impl Indexes {
         }
         Ok(())
     }
+}
+
+fn bytes_of(found: &Found) -> usize {
+    found.items.iter().map(|row| row.json.len()).sum()
 }
 
 /// Takes the next row in the direction of paging.
