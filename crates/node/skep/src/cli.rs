@@ -91,7 +91,9 @@ pub enum Command {
     #[command(after_help = FEEL_HELP)]
     Feel(FeelArguments),
     /// Evaluate a decision.
-    #[command(after_help = "Example:\n  skep evaluate discount --variables '{\"amount\": 120}'")]
+    #[command(
+        after_help = "Example:\n  skep decisions evaluate discount --variables '{\"amount\": 120}'"
+    )]
     Evaluate(EvaluateArguments),
     /// List deployed processes, with the number of their running instances.
     Processes(ProcessesArguments),
@@ -127,9 +129,9 @@ pub enum Command {
     /// Cancel instances.
     #[command(after_help = CANCEL_HELP)]
     Cancel(ChangeArguments),
-    /// Suspend instances, which are selected as for 'skep cancel'.
+    /// Suspend instances, which are selected as for 'skep instances cancel'.
     Suspend(ChangeArguments),
-    /// Resume suspended instances, which are selected as for 'skep cancel'.
+    /// Resume suspended instances, which are selected as for 'skep instances cancel'.
     Resume(ChangeArguments),
     /// Migrate instances to another version of their process.
     #[command(after_help = MIGRATE_HELP)]
@@ -138,7 +140,7 @@ pub enum Command {
     #[command(subcommand)]
     Delete(DeleteCommand),
     /// Set variables of an instance.
-    #[command(after_help = "Example:\n  skep set 2251799813685249 paid=true item=honey")]
+    #[command(after_help = "Example:\n  skep variables set 2251799813685249 paid=true item=honey")]
     Set(SetArguments),
     /// Manage users, groups, roles, tenants, mapping rules and authorizations.
     #[command(subcommand, after_help = crate::identity::HELP)]
@@ -187,10 +189,10 @@ Examples:
 
 const MIGRATE_HELP: &str = "\
 Examples:
-  skep migrate order version:1 --to-version 2 --dry-run
-  skep migrate 2251799813685249 --to-version 2 --map pay=collect-money
+  skep instances migrate order version:1 --to-version 2 --dry-run
+  skep instances migrate 2251799813685249 --to-version 2 --map pay=collect-money
 
-Instances are selected as for 'skep cancel'. An element is mapped to the one with the same id, type
+Instances are selected as for 'skep instances cancel'. An element is mapped to the one with the same id, type
 and parent. A waiting event without a target is unsubscribed, and a timer without one starts anew.";
 
 const INSTANCES_HELP: &str = "\
@@ -226,8 +228,8 @@ Examples:
 
 const CANCEL_HELP: &str = "\
 Examples:
-  skep cancel 2251799813685249
-  skep cancel order customer=17 --since 1d
+  skep instances cancel 2251799813685249
+  skep instances cancel order customer=17 --since 1d
 
 It takes the filter words of 'skep instances', but does not search: plain text is a process id, and
 values must match exactly. An unknown word beside a process is an error. It asks before it cancels

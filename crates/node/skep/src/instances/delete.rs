@@ -14,7 +14,7 @@ use crate::{output, text};
 /// What to delete.
 #[derive(Debug, Subcommand)]
 pub enum DeleteCommand {
-    /// Delete the history of ended instances, which are selected as for 'skep cancel'
+    /// Delete the history of ended instances, which are selected as for 'skep instances cancel'
     Instances(ChangeArguments),
     /// Delete a version of a process; its running instances finish first
     Process(WithHistory),
