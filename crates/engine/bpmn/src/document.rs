@@ -18,6 +18,8 @@ use skep_xml::{Problems, quote};
 
 pub(crate) const BPMN: &str = "http://www.omg.org/spec/BPMN/20100524/MODEL";
 pub(crate) const ZEEBE: &str = "http://camunda.org/schema/zeebe/1.0";
+const CAMUNDA_7: &str = "http://camunda.org/schema/1.0/bpmn";
+const MODELER: &str = "http://camunda.org/schema/modeler/1.0";
 
 /// Attributes that contain a name or an id and are never expressions.
 const NAMING: [&str; 6] = [
@@ -498,4 +500,23 @@ pub(crate) fn content(node: Node<'_>) -> String {
         .filter_map(|child| child.text())
         .collect();
     text.trim().to_owned()
+}
+
+/// Whether a model names Camunda 7 as its platform, or has its properties and none of Zeebe's.
+pub(crate) fn is_for_camunda_7(tree: &roxmltree::Document<'_>) -> bool {
+    let uses = |namespace| {
+        tree.descendants().any(|node| {
+            node.tag_name().namespace() == Some(namespace)
+                || node
+                    .attributes()
+                    .any(|it| it.namespace() == Some(namespace))
+        })
+    };
+    match tree
+        .root_element()
+        .attribute((MODELER, "executionPlatform"))
+    {
+        Some(platform) => platform == "Camunda Platform",
+        None => uses(CAMUNDA_7) && !uses(ZEEBE),
+    }
 }

@@ -42,6 +42,8 @@ use skep_xml::Problems;
 use document::{BPMN, Document, Draft, Node};
 use model::Process;
 
+const FOR_CAMUNDA_7: &str = "is a model for Camunda 7, which Skep does not run. Convert it to Camunda 8: replace its 'camunda:' properties, and write each '${...}' in FEEL";
+
 /// Parses the executable processes of a resource, in document order. Other processes are skipped.
 ///
 /// # Errors
@@ -84,7 +86,12 @@ fn parse_as(resource_name: &str, xml: &[u8], origin: Origin) -> Result<Vec<Proce
     if problems.is_empty() {
         return Ok(processes);
     }
-    Err(Rejection::invalid(resource_name, problems.into_list()))
+    let mut cause = Problems::default();
+    if document::is_for_camunda_7(&tree) {
+        cause.add(tree.root_element(), FOR_CAMUNDA_7);
+    }
+    let all = [cause, problems].into_iter().flat_map(Problems::into_list);
+    Err(Rejection::invalid(resource_name, all.collect()))
 }
 
 /// The processes of a tree; incomplete if there are problems.

@@ -7,6 +7,7 @@ use http::{Method, StatusCode};
 use indicatif::HumanBytes;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use skep_admin::conditions::Condition;
 use skep_admin::members::ClusterStatus;
 use skep_admin::{
     Backup, BackupState, BrokerProgress, PartStage, PreviousData, RecoveryStatus, ResolvedTarget,
@@ -260,6 +261,8 @@ pub struct StatusDetails {
     pub recovery: Option<Result<RecoveryStatus, Failure>>,
     /// The brokers' votes.
     pub cluster: Option<ClusterStatus>,
+    /// Those of the node that has answered. Unlike in the topology, they have all details.
+    pub conditions: Vec<Condition>,
 }
 
 /// The data that restores have kept, and the recovery status, if the management API answers at once.
@@ -281,11 +284,14 @@ pub async fn status_details(address: &str, tls: &TlsArguments, is_primary: bool)
         return StatusDetails::default();
     };
     let kept: Vec<PreviousData> = serde_json::from_slice(&body).unwrap_or_default();
-    let (recovery, exporters, cluster) = tokio::join!(
+    let (recovery, exporters, cluster, health) = tokio::join!(
         api.recovery(),
         crate::exporters::status_lines(&management),
-        management.call(Method::GET, "/actuator/cluster/status", None)
+        management.call(Method::GET, "/actuator/cluster/status", None),
+        management.call(Method::GET, "/actuator/health", None)
     );
+    let mut health = health.map(|(_, body)| read(&body)).unwrap_or_default();
+    let conditions = health.pointer_mut("/details/conditions").map(Value::take);
     let lines = kept.iter().map(kept_line).chain(recovery_line(&recovery));
     StatusDetails {
         notes: lines.chain(exporters).collect(),
@@ -293,6 +299,7 @@ pub async fn status_details(address: &str, tls: &TlsArguments, is_primary: bool)
         cluster: cluster
             .ok()
             .and_then(|(_, body)| serde_json::from_slice(&body).ok()),
+        conditions: serde_json::from_value(conditions.unwrap_or_default()).unwrap_or_default(),
     }
 }
 

@@ -126,6 +126,8 @@ async fn run(
         }
     }
     let count = planned.len() as f64;
+    // Above the capacity, the backlog makes the run longer than planned.
+    let busy = planned[0].elapsed().saturating_sub(timers);
     let mut figures = Counters::read(&place, &broker)?.since(&before, count);
     let steal = before.stolen.percent_since()?;
     sleep(ARCHIVED_AFTER).await;
@@ -133,6 +135,7 @@ async fn run(
     let millis = |quantile| latencies.value_at_quantile(quantile) as f64 / 1e3;
     figures.extend([
         ("archive, kB", archive / 1e3 / count),
+        ("tasks/s", count * TASKS as f64 / busy.as_secs_f64()),
         ("p50, ms", millis(0.5)),
         ("p99, ms", millis(0.99)),
         ("memory, MB", broker.memory()?.0),

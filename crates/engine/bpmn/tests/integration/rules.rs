@@ -609,3 +609,14 @@ fn problems_stay_in_one_line_each() {
         );
     }
 }
+
+#[test]
+fn a_refused_model_of_camunda_7_is_called_one() {
+    let first = |attribute: &str| {
+        let task = format!("<b:startEvent id='s'/><b:serviceTask id='t' {attribute}/>");
+        problems("", &task).remove(0)
+    };
+    let found = first("xmlns:c='http://camunda.org/schema/1.0/bpmn' c:class='Pay'");
+    assert!(found.contains("is a model for Camunda 7"), "{found}");
+    assert!(first("").starts_with("t: Must have exactly one"));
+}

@@ -149,7 +149,7 @@ pub fn overview(causes: &[Cause]) -> String {
     let now = jiff::Timestamp::now();
     let row = |cause: &Cause| {
         vec![
-            short(&headline(&cause.message)),
+            headline(&cause.message),
             cause.count.to_string(),
             cause.number.clone(),
             short(&cause.processes()),

@@ -41,6 +41,7 @@ mod engine_rules;
 mod exporter;
 mod failover;
 mod feature_level;
+mod guides;
 mod histories;
 mod history;
 mod history_deletion;

@@ -29,6 +29,16 @@ const JAVA: Example = Example {
     run: "mvn compile exec:java",
     libraries: None,
 };
+const SPRING: Example = Example {
+    language: "spring",
+    files: &[
+        "src/main/java/example/PaymentApplication.java",
+        "src/main/resources/application.properties",
+        "pom.xml",
+    ],
+    run: "mvn -q package && java -jar target/payment-worker-1.0.jar",
+    libraries: None,
+};
 const PYTHON: Example = Example {
     language: "python",
     files: &["worker.py"],
@@ -109,7 +119,7 @@ fn collects_money(example: &Example) {
 #[test]
 fn page_shows_the_programs_and_how_to_run_them() {
     let page = std::fs::read_to_string(repository().join("docs/guides/clients.md")).unwrap();
-    for example in [JAVA, PYTHON, GO, NODE] {
+    for example in [JAVA, SPRING, PYTHON, GO, NODE] {
         for file in example.files {
             let path = example.folder().join(file);
             let text = std::fs::read_to_string(&path).unwrap();
@@ -128,7 +138,7 @@ fn page_shows_the_programs_and_how_to_run_them() {
 }
 
 /// Makes `skep` available to the commands of this place, as if it were installed.
-fn find_program(place: &mut Place) {
+pub fn find_program(place: &mut Place) {
     let program = Path::new(SKEP).parent().unwrap().display();
     let path = format!("{program}:{}", std::env::var("PATH").unwrap());
     place.set("PATH", &path);
@@ -224,6 +234,12 @@ fn runbook_recovers_a_lost_cluster_on_a_new_timeline() {
 #[ignore = "needs camunda-client-java, which ./test extended installs"]
 fn java_worker_collects_money() {
     collects_money(&JAVA);
+}
+
+#[test]
+#[ignore = "needs camunda-client-java and Spring Boot, which ./test extended installs"]
+fn spring_worker_collects_money() {
+    collects_money(&SPRING);
 }
 
 #[test]

@@ -140,6 +140,17 @@ fn advice(conditions: &[Condition], details: &StatusDetails) -> Option<(String, 
         .iter()
         .filter(|it| it.severity > Severity::Notice)
         .min_by_key(rank);
+    let own = |code: &str| details.conditions.iter().find(|it| it.code == code);
+    // A replica that has failed is the cause of the missing leader.
+    let failed = first
+        .filter(|it| it.code == Kind::NoLeader.code())
+        .filter(|_| {
+            !conditions
+                .iter()
+                .any(|it| it.code == Kind::BrokerUnreachable.code())
+        })
+        .and_then(|_| own(Kind::Membership.code()));
+    let first = failed.or(first.map(|it| own(&it.code).unwrap_or(it)));
     let is = |kind: Kind| first.is_some_and(|it| it.code == kind.code());
     let stored = recovery.and_then(|it| it.problem.as_ref());
     let (cause, command) = match (membership, first) {
@@ -224,6 +235,18 @@ mod tests {
                 command,
                 "{kinds:?}"
             );
+        }
+    }
+
+    #[test]
+    fn the_cause_has_the_details_of_the_health_report() {
+        let details = StatusDetails {
+            conditions: vec![Kind::Membership.because("its directory is gone")],
+            ..StatusDetails::default()
+        };
+        for kind in [Kind::Membership, Kind::NoLeader] {
+            let (cause, _) = advice(&[kind.because("a summary")], &details).unwrap();
+            assert!(cause.starts_with("its directory is gone"), "{cause}");
         }
     }
 
