@@ -7,6 +7,9 @@ use skep_backup::RestoreError;
 
 use crate::text;
 
+/// The way out of a refusal for missing or wrong credentials.
+pub const CREDENTIALS: &str = "Set CAMUNDA_BASIC_AUTH_USERNAME and CAMUNDA_BASIC_AUTH_PASSWORD, or see 'skep help connection'";
+
 /// Exit codes, as documented in docs/reference/exit-codes.md. Restore adds its own from 10 on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Code {

@@ -298,17 +298,18 @@ impl Store {
 
 /// The settings of the store that another file describes, or else of the broker's, and of the broker.
 fn settings(
-    config: Option<&Path>,
+    file: Option<&Path>,
     other: Option<&Path>,
 ) -> Result<(BackupStoreConfig, BrokerConfig), Failure> {
-    let configuration = dev::configuration_here(config)?;
+    let configuration = dev::configuration_here(file)?;
     for warning in &configuration.warnings {
         eprintln!("warning: {}", crate::text::lines(&warning.to_string()));
     }
     let config = configuration.read;
-    let store = match other {
-        Some(file) => Some(configuration::of_store(file)?),
-        None => config.backup.store.clone().or_else(store_of_developer),
+    let store = match (other, &config.backup.store) {
+        (Some(other), _) => Some(configuration::of_store(other)?),
+        (None, Some(store)) => Some(store.clone()),
+        (None, None) => store_of_developer(file)?,
     };
     let store = store.ok_or_else(|| {
         Failure::new(
@@ -324,14 +325,18 @@ fn holder(what: &str) -> String {
     format!("{what}-{}-{}", now_ms(), std::process::id())
 }
 
-/// The store of `skep dev`, if it has one here.
-fn store_of_developer() -> Option<BackupStoreConfig> {
-    let backups = dev::backups_here()?;
+/// The store of `skep dev`, if it has one here, with the configured encryption key.
+fn store_of_developer(file: Option<&Path>) -> Result<Option<BackupStoreConfig>, Failure> {
+    let Some(backups) = dev::backups_here() else {
+        return Ok(None);
+    };
     eprintln!(
         "note: no backup store is configured; using that of 'skep dev' in {}",
         backups.display()
     );
-    Some(BackupStoreConfig::Filesystem(backups))
+    let presets = dev::storage_presets(dev::FOLDER.as_ref());
+    let configuration = configuration::of_developer(file, &presets)?;
+    Ok(configuration.read.backup.store)
 }
 
 /// The failure of a check that has asked the planner.

@@ -32,7 +32,7 @@ use crate::cli::GatewayArguments;
 use crate::client::address::{address_of, who_answers};
 use crate::credentials::{self, Authorize};
 use crate::dialler;
-use crate::failure::{Code, Failure, rejection_reason};
+use crate::failure::{CREDENTIALS, Code, Failure, rejection_reason};
 use crate::text;
 
 /// Maximum number of parallel requests when starting instances or completing jobs.
@@ -133,6 +133,9 @@ fn failure_of(status: &tonic::Status, message: String) -> Failure {
         | tonic::Code::InvalidArgument
         | tonic::Code::AlreadyExists
         | tonic::Code::FailedPrecondition => Failure::new(code, rejection_reason(&message)),
+        tonic::Code::Unauthenticated => {
+            Failure::new(code, format!("Unauthenticated: {message}. {CREDENTIALS}"))
+        }
         // The troubleshooting guide lists these by their status code.
         other => Failure::new(code, format!("{other:?}: {message}")),
     }

@@ -128,9 +128,18 @@ fn verbs_mean_what_the_released_spellings_do() {
         ("instances list", "instances"),
         ("instances list order --json", "instances order --json"),
         ("instances cancel 7 --yes", "cancel 7 --yes"),
-        ("instances show 7", "instance 7"),
-        ("variables list 7", "variables 7"),
-        ("variables set 7 a=1", "set 7 a=1"),
+        (
+            "instances show 2251799813685249",
+            "instance 2251799813685249",
+        ),
+        (
+            "variables list 2251799813685249",
+            "variables 2251799813685249",
+        ),
+        (
+            "variables set 2251799813685249 a=1",
+            "set 2251799813685249 a=1",
+        ),
         ("forms delete f --version 1", "delete form f --version 1"),
         ("incidents list --process p", "incidents --process p"),
         ("jobs work pay -- list", "work pay -- list"),

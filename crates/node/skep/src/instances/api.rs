@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use super::arguments::{ConnectionArguments, RestArguments};
 use crate::credentials;
-use crate::failure::{Code, Failure, rejection_reason};
+use crate::failure::{CREDENTIALS, Code, Failure, rejection_reason};
 use crate::http::{Caller, Server};
 
 /// The most items that a page may have.
@@ -93,7 +93,12 @@ impl From<Refusal> for Failure {
             StatusCode::SERVICE_UNAVAILABLE | StatusCode::GATEWAY_TIMEOUT => Code::Unreachable,
             _ => Code::Refused,
         };
-        Failure::new(code, refusal.detail)
+        match refusal.status {
+            StatusCode::UNAUTHORIZED => {
+                Failure::new(code, format!("{}. {CREDENTIALS}", refusal.detail))
+            }
+            _ => Failure::new(code, refusal.detail),
+        }
     }
 }
 

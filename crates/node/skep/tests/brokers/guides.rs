@@ -1,8 +1,8 @@
 //! Runs the sessions that the guides show, and compares their output.
 //!
 //! A block marked `sh broker` starts the page's broker; without one, that is `skep dev`. In a block
-//! marked `console`, commands follow `$ `. A line `...` stands for any lines. Keys, times, sizes and
-//! addresses may differ from the page's, but counts may not.
+//! marked `console`, commands follow `$ `. A line `...` stands for any lines. Keys, times, sizes,
+//! paths and addresses may differ from the page's, but counts may not.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
@@ -15,7 +15,11 @@ use crate::workers::find_program;
 
 /// The digits of a key of the first partitions.
 const KEY_DIGITS: usize = 16;
-const UNITS: [&str; 8] = ["ms", "s", "min", "B", "bytes", "kB", "KiB", "MiB"];
+const UNITS: [&str; 7] = ["ms", "s", "B", "KiB", "MiB", "GiB", "TiB"];
+
+fn is_unit(word: &str) -> bool {
+    UNITS.contains(&word.trim_matches(|it: char| it.is_ascii_punctuation()))
+}
 
 /// The words of each line, with `#` for those that differ between runs.
 fn masked(text: &str) -> Vec<Vec<&str>> {
@@ -23,11 +27,12 @@ fn masked(text: &str) -> Vec<Vec<&str>> {
     let mask = |line| {
         let words = Vec::from_iter(str::split_whitespace(line));
         let varies = |at: usize| {
-            let word = words[at].trim_matches(|it: char| it.is_ascii_punctuation());
-            let next = words.get(at + 1).copied().unwrap_or_default();
-            let is_count = word.parse::<u16>().is_ok()
-                && !UNITS.contains(&next.trim_end_matches([',', '.', ';', ')']));
-            !is_count && word.contains(|it: char| it.is_ascii_digit())
+            let word = words[at];
+            let number = word.trim_matches(|it: char| it.is_ascii_punctuation());
+            let is_count =
+                number.parse::<u16>().is_ok() && !words.get(at + 1).is_some_and(|it| is_unit(it));
+            let has_digit = word.contains(|it: char| it.is_ascii_digit());
+            has_digit && !is_count || is_unit(word) || word.starts_with('/')
         };
         Vec::from_iter((0..words.len()).map(|at| if varies(at) { "#" } else { words[at] }))
     };
@@ -55,7 +60,9 @@ fn exchanges(block: &str) -> Vec<(String, String)> {
     for line in block.lines() {
         match (line.strip_prefix("$ "), exchanges.last_mut()) {
             (Some(command), _) => exchanges.push((command.to_owned(), String::new())),
-            (None, Some((command, _))) if command.ends_with('\\') => *command += &format!("\n{line}"),
+            (None, Some((command, _))) if command.ends_with('\\') => {
+                *command += &format!("\n{line}")
+            }
             (None, Some((_, output))) => *output += &format!("{line}\n"),
             (None, None) => panic!("a session begins with a command: {line}"),
         }
@@ -89,13 +96,25 @@ impl Session {
     fn start(&self, block: &str) -> Running {
         let (before, last) = block.rsplit_once('\n').unwrap_or(("", block));
         let mut shell = self.place.command("bash");
-        Running::spawn(shell.args(["-euc", &format!("{before}\nexec {last}")]))
+        let broker = Running::spawn(shell.args(["-euc", &format!("{before}\nexec {last}")]));
+        // A reader is slower than the first backup.
+        let end = Instant::now() + TIMEOUT;
+        while let (_, state) = self.place.get("/actuator/backups/0")
+            && (state.contains("DOES_NOT_EXIST") || state.contains("IN_PROGRESS"))
+        {
+            assert!(Instant::now() < end, "{state}");
+            std::thread::sleep(PAUSE);
+        }
+        broker
     }
 
     /// Repeats a command until it prints what is shown, since backups and timers take their time.
     fn run(&mut self, command: &str, shown: &str) {
         let mut real = command
-            .replace("localhost:8080", self.place.variable("CAMUNDA_REST_ADDRESS"))
+            .replace(
+                "localhost:8080",
+                self.place.variable("CAMUNDA_REST_ADDRESS"),
+            )
             .replace("localhost:9600", self.place.variable("SKEP_MANAGEMENT"));
         for key in keys(command) {
             real = real.replace(&key, &self.keys[&key]);
@@ -155,17 +174,46 @@ macro_rules! guides {
 }
 
 guides! {
+    access_control: "access-control.md",
+    backup_and_restore: "backup-and-restore.md",
+    backup_encryption: "backup/encryption.md",
+    backup_off_site_copies: "backup/off-site-copies.md",
+    backup_point_in_time_recovery: "backup/point-in-time-recovery.md",
+    backup_restore: "backup/restore.md",
+    backup_schedule: "backup/schedule.md",
+    backup_timelines: "backup/timelines.md",
+    backup_verification: "backup/verification.md",
     developing: "developing.md",
+    erasure: "erasure.md",
+    exporters: "exporters.md",
+    monitoring: "monitoring.md",
+    restore_instances: "restore-instances.md",
+    scaling: "scaling.md",
+    searching: "searching.md",
+    secrets: "secrets.md",
+    tenants: "tenants.md",
+    testing_processes: "testing-processes.md",
+    troubleshooting: "troubleshooting.md",
+    waiting: "waiting.md",
 }
 
 #[test]
 fn every_guide_with_a_session_is_followed() {
     for folder in ["", "backup/"] {
-        for entry in repository().join("docs/guides").join(folder).read_dir().unwrap() {
+        for entry in repository()
+            .join("docs/guides")
+            .join(folder)
+            .read_dir()
+            .unwrap()
+        {
             let entry = entry.unwrap();
             let page = format!("{folder}{}", entry.file_name().display());
             let text = std::fs::read_to_string(entry.path()).unwrap_or_default();
-            assert_eq!(text.contains("```console"), PAGES.contains(&&*page), "{page}");
+            assert_eq!(
+                text.contains("```console"),
+                PAGES.contains(&&*page),
+                "{page}"
+            );
         }
     }
 }
