@@ -3,6 +3,7 @@
 mod arguments;
 mod file;
 mod kafka;
+mod kafka_login;
 mod kafka_oauth;
 mod kafka_properties;
 mod kafka_security;

@@ -123,15 +123,7 @@ pub async fn run(arguments: ExportersArguments) -> Result<(), Failure> {
     let (method, id, path, body, outcome) = match command {
         C::List => {
             let all = list(&api).await?;
-            let lines = Vec::from_iter(all.iter().flat_map(describe)).join("\n");
-            return print(
-                &json!(all),
-                if all.is_empty() {
-                    "No exporter is configured."
-                } else {
-                    &lines
-                },
-            );
+            return print(&json!(all), &overview(&all));
         }
         C::Disable {
             id,
@@ -184,17 +176,28 @@ pub async fn run(arguments: ExportersArguments) -> Result<(), Failure> {
     };
     let mut changed: ExporterChanged = call(&api, method, &format!("/{id}{path}"), body).await?;
     changed.exporter_id.clone_from(id);
-    for broker in &changed.pending_brokers {
-        eprintln!(
-            "note: broker {broker} has not confirmed the change; it applies it once it is reachable and upgraded"
-        );
-    }
+    name_pending_brokers(&changed);
     if let C::Replay { wait: true, .. } = command {
         let report = await_replay(&api, &changed).await?;
         print(&json!(report), &describe(&report).join("\n"))?;
         return require_no_gaps(&report, changed.change_id);
     }
     print(&json!(changed), &format!("Exporter {id}: {outcome}"))
+}
+
+fn overview(all: &[ExporterReport]) -> String {
+    match all {
+        [] => "No exporter is configured.".to_owned(),
+        _ => Vec::from_iter(all.iter().flat_map(describe)).join("\n"),
+    }
+}
+
+fn name_pending_brokers(changed: &ExporterChanged) {
+    for broker in &changed.pending_brokers {
+        eprintln!(
+            "note: broker {broker} has not confirmed the change; it applies it once it is reachable and upgraded"
+        );
+    }
 }
 
 /// The request that acknowledges the listed gaps, and a text that names them.

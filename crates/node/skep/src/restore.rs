@@ -180,18 +180,19 @@ pub async fn restore_configured(
         "Starting to restore from {}", report::wanted(choice, request.point)
     );
     let mut interrupts = Interrupts::listen()?;
-    let progress: Arc<dyn Progress> = if std::io::stderr().is_terminal() {
-        Arc::new(Bar::new())
-    } else {
-        Arc::new(Lines::default())
-    };
     // A repeated restore changes nothing, and must not mark a directory that production uses.
     let is_new = matches!(
         inspect_data_dir(&config.data.directory),
         Ok(DataDirState::Empty | DataDirState::Interrupted)
     );
     let cancel = Cancel::new();
-    let mut restoring = pin!(restore(config, &store, &request, progress, cancel.clone()));
+    let mut restoring = pin!(restore(
+        config,
+        &store,
+        &request,
+        progress(),
+        cancel.clone()
+    ));
     let restored = tokio::select! {
         restored = &mut restoring => restored,
         signal = interrupts.next() => {
@@ -205,12 +206,8 @@ pub async fn restore_configured(
         }
     };
     let restored = restored?;
-    if config.is_drill && is_new && !dry_run {
-        set_drill_data(&config.data.directory, true)?;
-    } else if config.is_drill && !is_new && !is_drill_data(&config.data.directory)? {
-        warn!(
-            "the directory was restored earlier, and not for a drill, so a normal broker can start on it. Restore into an empty one"
-        );
+    if config.is_drill {
+        mark_for_drill(config, is_new, dry_run)?;
     }
     if request.defers_history && is_new {
         info!(
@@ -224,6 +221,25 @@ pub async fn restore_configured(
         "backupId": restored.point.backup,
         "notes": restored.notes,
     }))
+}
+
+fn mark_for_drill(config: &BrokerConfig, is_new: bool, dry_run: bool) -> Result<(), Failure> {
+    if is_new && !dry_run {
+        set_drill_data(&config.data.directory, true)?;
+    } else if !is_new && !is_drill_data(&config.data.directory)? {
+        warn!(
+            "the directory was restored earlier, and not for a drill, so a normal broker can start on it. Restore into an empty one"
+        );
+    }
+    Ok(())
+}
+
+fn progress() -> Arc<dyn Progress> {
+    if std::io::stderr().is_terminal() {
+        Arc::new(Bar::new())
+    } else {
+        Arc::new(Lines::default())
+    }
 }
 
 fn stopped_at_once() -> Failure {

@@ -3,8 +3,8 @@
 
 use std::path::PathBuf;
 
+use super::kafka_login::login;
 use super::kafka_properties::Properties;
-use super::kafka_security::{KafkaSasl, login};
 use crate::{ConfigError, Secret};
 
 const ENDPOINT: &str = "sasl.oauthbearer.token.endpoint.url";
@@ -33,8 +33,10 @@ pub struct TokenProvider {
     pub truststore: Option<PathBuf>,
 }
 
-/// Takes the properties of `OAUTHBEARER`.
-pub(super) fn token(properties: &mut Properties<'_>) -> Result<KafkaSasl, ConfigError> {
+/// Takes the properties of `OAUTHBEARER`, and returns the token's source and the SASL extensions.
+pub(super) fn token(
+    properties: &mut Properties<'_>,
+) -> Result<(TokenSource, Vec<(String, String)>), ConfigError> {
     const HANDLER: &str = "OAuthBearerLoginCallbackHandler, since Java classes cannot be loaded. Have another program write the token to a file, and name that in sasl.oauthbearer.token.endpoint.url";
     const URL: &str = "an https://, http:// or file: URL";
     const LOGIN: &str =
@@ -93,5 +95,5 @@ pub(super) fn token(properties: &mut Properties<'_>) -> Result<KafkaSasl, Config
             "sasl.jaas.config has an option that would have no effect. It takes extension_NAME, and for an identity provider clientId, clientSecret, scope, and ssl.truststore.location with ssl.truststore.type=PEM",
         )
     })?;
-    Ok(KafkaSasl::Token { source, extensions })
+    Ok((source, extensions))
 }

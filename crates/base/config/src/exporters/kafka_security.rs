@@ -2,11 +2,11 @@
 //!
 //! **Invariant**: a security property that would have no effect is refused.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use super::kafka_login::login;
 use super::kafka_oauth::{self, TokenSource};
-use super::kafka_properties::{Properties, unescape};
+use super::kafka_properties::Properties;
 use crate::{ConfigError, Secret};
 
 /// The PEM files for TLS.
@@ -125,7 +125,8 @@ fn sasl(properties: &mut Properties<'_>) -> Result<KafkaSasl, ConfigError> {
     let mechanism = mechanism
         .ok_or_else(|| properties.error(&format!("set sasl.mechanism to {MECHANISMS}")))?;
     let Some(mechanism) = mechanism else {
-        return kafka_oauth::token(properties);
+        let (source, extensions) = kafka_oauth::token(properties)?;
+        return Ok(KafkaSasl::Token { source, extensions });
     };
     let sasl = properties.parse("sasl.jaas.config", LOGIN, |text| {
         let mut options = login(text, &["PlainLoginModule", "ScramLoginModule"])?;
@@ -137,35 +138,4 @@ fn sasl(properties: &mut Properties<'_>) -> Result<KafkaSasl, ConfigError> {
         options.is_empty().then_some(sasl)
     })?;
     sasl.ok_or_else(|| properties.error(&format!("set sasl.jaas.config to {LOGIN}")))
-}
-
-/// The options of `MODULE FLAG name="…" …;`, if it names one of these modules.
-pub(super) fn login(text: &str, modules: &[&str]) -> Option<BTreeMap<String, String>> {
-    let (module, rest) = word(text.strip_suffix(';')?)?;
-    let (flag, rest) = word(rest.trim_start())?;
-    let is_known = modules.contains(&module.rsplit('.').next()?)
-        && ["required", "requisite", "sufficient", "optional"].contains(&&*flag.to_lowercase());
-    let (mut options, mut rest) = (BTreeMap::new(), rest.trim_end());
-    while !rest.is_empty() {
-        let (name, after) = rest.split_once('=')?;
-        let (value, after) = word(after.trim_start())?;
-        options.insert(name.trim().to_owned(), value);
-        rest = after;
-    }
-    is_known.then_some(options)
-}
-
-/// The first word, which may be quoted, and the text after it.
-fn word(text: &str) -> Option<(String, &str)> {
-    let Some(quoted) = text.strip_prefix(['"', '\'']) else {
-        let (word, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
-        return Some((word.to_owned(), rest));
-    };
-    let mut is_escaped = false;
-    let end = quoted.find(|c: char| {
-        let is_end = !is_escaped && text.starts_with(c);
-        is_escaped = !is_escaped && c == '\\';
-        is_end
-    })?;
-    Some((unescape(&quoted[..end])?, &quoted[end + 1..]))
 }
