@@ -196,7 +196,7 @@ impl Pool {
 
     /// Begins to count the rows that a read collects for its response.
     pub fn begin_read(self: &Arc<Pool>) -> Collected {
-        Collected(0, Arc::clone(self))
+        Collected(AtomicUsize::new(0), Arc::clone(self))
     }
 
     fn admit_read_beside(&self, others: usize, bytes: usize) -> Result<(), Exhausted> {
@@ -220,24 +220,27 @@ impl Pool {
 
 /// The bytes that a read has collected, which count as an unsent response until this is dropped.
 #[derive(Debug)]
-pub struct Collected(usize, Arc<Pool>);
+pub struct Collected(AtomicUsize, Arc<Pool>);
 
 impl Collected {
-    /// Adds rows. A read that has become large is refused as its response would be.
-    pub fn grow(&mut self, bytes: usize) -> Result<(), Exhausted> {
+    /// Adds rows. A read that has become large is refused as its response would be, unless it is
+    /// ahead of all others: reads must not keep refusing each other.
+    pub fn grow(&self, bytes: usize) -> Result<(), Exhausted> {
         let Collected(own, pool) = self;
-        let others = pool.unsent.fetch_add(bytes, Ordering::Relaxed) - *own;
-        *own += bytes;
-        match *own < LARGE_BYTES {
+        let before = own.fetch_add(bytes, Ordering::Relaxed);
+        let others = pool.unsent.fetch_add(bytes, Ordering::Relaxed) - before;
+        match before + bytes < LARGE_BYTES || before > others {
             true => Ok(()),
-            false => pool.admit_read_beside(others, *own),
+            false => pool.admit_read_beside(others, before + bytes),
         }
     }
 }
 
 impl Drop for Collected {
     fn drop(&mut self) {
-        self.1.unsent.fetch_sub(self.0, Ordering::Relaxed);
+        self.1
+            .unsent
+            .fetch_sub(*self.0.get_mut(), Ordering::Relaxed);
     }
 }
 
@@ -302,9 +305,9 @@ mod tests {
     #[test]
     fn large_read_is_refused_while_another_one_collects_its_rows() {
         let pool = Budget(BUDGET_BYTES_MIN).client_pool();
-        let (mut first, mut second) = (pool.begin_read(), pool.begin_read());
+        let (first, second) = (pool.begin_read(), pool.begin_read());
         assert!(first.grow(30 << 20).is_ok() && second.grow(100).is_ok());
-        assert!(second.grow(1 << 20).is_err());
+        assert!(second.grow(4 << 20).is_err() && first.grow(1 << 20).is_ok());
         drop((first, second));
         assert_eq!(pool.used(), 0);
     }

@@ -71,6 +71,20 @@ pub fn root_of(state: &dyn Read, timer: DueTimer) -> Result<Root, StateError> {
     })
 }
 
+/// The root of a process instance; `None` if it does not exist.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn root_instance(state: &dyn Read, instance: Key) -> Result<Option<Key>, StateError> {
+    let (mut root, mut next) = (None, instance);
+    while next.0 > 0
+        && let Some(instance) = element_instances::get(state, next)?
+    {
+        (root, next) = (Some(next), Key(instance.parent_process_instance_key));
+    }
+    Ok(root)
+}
+
 /// The command that triggers a timer; `None` if it is no longer stored.
 ///
 /// # Errors

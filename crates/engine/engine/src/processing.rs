@@ -314,9 +314,11 @@ impl<'a> Processing<'a> {
     /// Whether the evaluation has reached its limits, so that the remaining follow-up commands have
     /// to be evaluated later.
     pub fn is_long(&self) -> bool {
+        // Its long expressions run elsewhere, and its answer must not come before their effects.
+        let is_deferring = self.waits_as_a_whole && self.slice != u64::MAX;
         self.outcome.records.len() > limits::FOLLOW_UP_RECORDS_MAX
             || self.bytes() > limits::FOLLOW_UP_BYTES_MAX
-            || self.expression_steps >= limits::EXPRESSION_STEPS_AT_ONCE
+            || !is_deferring && self.expression_steps >= limits::EXPRESSION_STEPS_AT_ONCE
     }
 
     /// Appends a record and returns its position.

@@ -202,14 +202,11 @@ impl Admission {
         if state.is_closed {
             return Err(Refusal::NotLeader);
         }
-        let has_fixed_limit = self.records.is_some() || self.limits.waiting_max < INBOX_COMMANDS;
-        let quietness = match class.is_new_work() && has_fixed_limit {
-            true => state.demand.add(lane, now),
-            false => 0.0,
-        };
+        let quietness = class.is_new_work().then(|| state.demand.add(lane, now));
+        let quietness = quietness.flatten();
         if let Work::Command(..) = work {
             let overdraft = match class.is_new_work() {
-                true => QUIET_OVERDRAFT.mul_f64(quietness),
+                true => QUIET_OVERDRAFT.mul_f64(quietness.unwrap_or(0.0)),
                 false => FINISH_OVERDRAFT,
             };
             if state.disk == DiskSpace::Full
@@ -228,16 +225,19 @@ impl Admission {
         let waiting: usize = rivals.map(|other| state.queues.len(other)).sum();
         let places = self.limits.waiting_max as usize;
         // Beside others, the busiest leave some places free.
-        let is_busiest = quietness > 0.0 && quietness < QUIET_FROM && places > 1;
+        let is_busiest = quietness.is_some_and(|it| it < QUIET_FROM) && places > 1;
         let left = if is_busiest { places.div_ceil(8) } else { 0 };
         let is_full = !is_exempt && waiting + left >= places;
         let may_shed = self.limits.is_adaptive && class.is_new_work();
+        // Among many busy lanes, the share of each is less than one place.
+        let is_spared = quietness >= Some(QUIET_FROM) && !state.queues.has_lane(class, lane);
         if is_full
             || may_shed && state.backlogs.get(&lane) >= Some(&LONG_STEPS_WAITING_MAX)
             || may_shed
                 && state
                     .queues
                     .sheds(class, lane, node.new_work.load(Ordering::Relaxed), now)
+                && !is_spared
         {
             state.stats.shed += 1;
             return Err(Refusal::Busy);

@@ -1,7 +1,7 @@
 //! Keeps the due timers in memory, so that those of different processes can take turns.
 //!
 //! **Invariants**
-//! - A stored timer before `unread` waits here, or is among those to check.
+//! - A stored timer before `unread` waits here, is held, or is among those to check.
 //! - The timers of a root process instance, and of all that it has called, keep their order.
 
 use std::collections::BTreeMap;
@@ -21,6 +21,8 @@ pub(crate) struct DueTimers {
     /// The commands of the first of them. One whose timer is cancelled meanwhile is rejected, as in
     /// Zeebe; the other timers leave no record then.
     commands: BTreeMap<DueTimer, Command>,
+    /// Timers that wait for an earlier request to their instance.
+    held: BTreeMap<DueTimer, Lane>,
     /// Where reading goes on. This also skips the tombstones of all earlier timers.
     unread: DueTimer,
     /// Timers before that which were written or taken since the last look, and may be stored.
@@ -38,6 +40,7 @@ impl Default for DueTimers {
         DueTimers {
             waiting: Turns::default(),
             commands: BTreeMap::new(),
+            held: BTreeMap::new(),
             unread: DueTimer::FIRST,
             to_check: Vec::new(),
             time: i64::MIN,
@@ -125,6 +128,22 @@ impl DueTimers {
         self.to_check.push(timer);
         self.taken = Some(lane);
         Some(timer)
+    }
+
+    /// Sets the timer that was taken last aside, until [`DueTimers::release`].
+    pub fn hold(&mut self) {
+        let taken = self.to_check.pop().zip(self.taken);
+        let (timer, lane) = taken.expect("a timer was taken");
+        self.held.insert(timer, lane);
+    }
+
+    /// Lets the held timers take their turns again.
+    pub fn release(&mut self) {
+        for (timer, lane) in std::mem::take(&mut self.held) {
+            if !self.waiting.contains(timer) {
+                self.waiting.push(lane, timer);
+            }
+        }
     }
 
     /// The command of a timer that was taken, unless it was cancelled before that was read.

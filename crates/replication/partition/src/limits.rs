@@ -32,8 +32,8 @@ pub const FINISH_OVERDRAFT: Duration = Duration::from_secs(5);
 /// The same for the new work of the quietest tenant. It falls to zero for whoever asks most.
 pub const QUIET_OVERDRAFT: Duration = Duration::from_secs(4);
 
-/// The quietness from which a lane may take the last places of a fixed limit: in a single tenant,
-/// it has at most a third of the new work.
+/// The quietness from which a lane may take the last places of a limit: in a single tenant, it
+/// asks for at most a third of the mean.
 pub const QUIET_FROM: f64 = 1.0 / 3.0;
 
 /// Due timers in memory, some 15 MB. Later ones wait in the state, in the order of their dates.

@@ -381,10 +381,14 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             match self.own_work.next() {
                 Some(Own::Due(command)) => return Ok(Some(Input::Internal(command))),
                 Some(Own::Timer(timer)) => {
-                    if let Some(command) = self.own_work.timers.command(&self.overlay, timer)? {
+                    if self.is_behind_request(timer)? {
+                        self.own_work.timers.hold();
+                    } else if let Some(command) =
+                        self.own_work.timers.command(&self.overlay, timer)?
+                    {
                         return Ok(Some(Input::Internal(command)));
                     }
-                    // It was cancelled while it waited, which counts as an evaluation without effect.
+                    // It is held or was cancelled, which counts as an evaluation without effect.
                     let took = Stopwatch::Records.read(Duration::ZERO, 0);
                     self.own_work.took(true, took);
                     building.took += took;

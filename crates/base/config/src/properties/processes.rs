@@ -6,7 +6,7 @@ pub(super) const PROPERTIES: &[Property] = &[
     key(
         "camunda.expression.maxSteps",
         "",
-        "Steps after which the evaluation of an expression or decision fails, at least 10000. The partition processes no other command during an evaluation. If neither this nor the timeout is given, 50000000; if both are, the lower limit applies. The same on all brokers.",
+        "Steps after which the evaluation of an expression or decision fails, at least 10000. If neither this nor the timeout is given, 50000000; if both are, the lower limit applies. The same on all brokers.",
     ),
     key(
         "camunda.expression.timeout",

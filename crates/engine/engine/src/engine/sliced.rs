@@ -7,16 +7,20 @@
 //! **Invariant**: an instance waits for an expression only before the activation of an element.
 //! Anywhere else, an event could undo what was acknowledged, such as the completion of a job.
 
+use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 
 use skep_feel::{Deferred, Finished};
-use skep_protocol::{Command, Intent, Position, ProcessInstanceIntent, RecordValue, RequestId};
+use skep_protocol::{
+    Command, Intent, Key, Position, ProcessInstanceIntent, Record, RecordValue, RequestId,
+};
 use skep_state::Txn;
 
 use super::{Engine, Input, Watched, run};
 use crate::banned::Banned;
 use crate::context::Resumed;
+use crate::due_timers::root_instance;
 use crate::limits::{DEFERRALS_MAX, EXPRESSION_SLICE_STEPS, FOLLOW_UPS_MAX, LONG_DEFERRALS_MAX};
 use crate::processing::Result;
 use crate::remembered::Remembered;
@@ -68,6 +72,16 @@ fn adds_definitions(input: &Input) -> bool {
 pub struct LongExpression {
     deferred: Box<Deferred>,
     before: Resumed,
+    /// The existing root instances that the input has reached so far.
+    pub roots: BTreeSet<Key>,
+}
+
+fn instance_of(record: &Record) -> Option<Key> {
+    match &record.value {
+        RecordValue::ProcessInstance(it) => Some(Key(it.process_instance_key)),
+        RecordValue::ProcessMessageSubscription(it) => Some(Key(it.process_instance_key)),
+        _ => None,
+    }
 }
 
 impl LongExpression {
@@ -125,11 +139,20 @@ impl Engine {
                     .unwrap_or_else(|other| resume_unwind(other)),
             };
             let begun = follow_ups - p.follow_ups_left;
+            let reached = BTreeSet::from_iter(p.outcome.records.iter().filter_map(instance_of));
             txn.revert();
             self.forget_effects_of(input);
             let Some(before) = begun.checked_sub(1).filter(|_| !is_request) else {
                 let before = resumed.cloned().unwrap_or_else(|| Resumed::of(context));
-                return Ok(Err(LongExpression { deferred, before }));
+                let mut roots = BTreeSet::new();
+                for instance in reached {
+                    roots.extend(root_instance(txn, instance)?);
+                }
+                return Ok(Err(LongExpression {
+                    deferred,
+                    before,
+                    roots,
+                }));
             };
             follow_ups = before;
         }

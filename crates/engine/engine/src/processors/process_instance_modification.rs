@@ -10,6 +10,8 @@ mod moves;
 mod termination;
 mod validation;
 
+use std::collections::BTreeSet;
+
 use skep_protocol::{
     Command, Key, ProcessInstanceModificationIntent, RecordValue, Rejection, values,
 };
@@ -19,6 +21,7 @@ use crate::behaviours::{banned, instance_tree};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::ElementState;
+use crate::tables::taken_sequence_flows;
 
 /// Evaluates a PROCESS_INSTANCE_MODIFICATION command.
 pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
@@ -44,6 +47,14 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         return Ok(());
     };
     let instances = instance_tree::all(p, &root)?;
+    if let Some(element) = awaited_source(p, &instances, value)? {
+        let id = &root.process.id;
+        let reason = format!(
+            "Expected to modify instance of process '{id}' but element '{element}' is not active, and a token is on its way. Please retry the modification."
+        );
+        p.reject(command, Rejection::invalid_state(reason));
+        return Ok(());
+    }
     let planned = match moves::resolve(&root, &instances, value) {
         Ok(resolved) => validation::check(p, &root, &instances, &resolved)?
             .and_then(|()| plan(&root, &instances, &resolved))
@@ -68,6 +79,31 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
             Ok(())
         }
     }
+}
+
+/// An element that an instruction names, and that may be about to be activated, as behind a long
+/// expression. The instruction would have no effect.
+fn awaited_source<'a>(
+    p: &Processing,
+    instances: &[ElementInstance],
+    value: &'a values::ProcessInstanceModification,
+) -> Result<Option<&'a String>> {
+    let active = BTreeSet::from_iter(instances.iter().map(|it| &*it.element().id));
+    let sources = value
+        .move_instructions
+        .iter()
+        .map(|it| &it.source_element_id);
+    let mut named = sources.chain(&value.terminate_element_ids);
+    let Some(absent) = named.find(|id| !id.is_empty() && !active.contains(id.as_str())) else {
+        return Ok(None);
+    };
+    for scope in instances.iter().filter(|scope| scope.tokens > 0) {
+        let at_joins = taken_sequence_flows::of(p.txn, scope.key)?;
+        if scope.tokens > at_joins.iter().map(|flow| flow.taken).sum() {
+            return Ok(Some(absent));
+        }
+    }
+    Ok(None)
 }
 
 /// A result, or the problem: the text after the process id and "but".

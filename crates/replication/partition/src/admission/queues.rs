@@ -260,6 +260,11 @@ impl<T> Queues<T> {
         }
     }
 
+    /// Whether a command of a lane waits.
+    pub fn has_lane(&self, class: Class, lane: Lane) -> bool {
+        self.queues[class as usize].turns.waiting(lane) > 0
+    }
+
     /// Whether the last command was the first one of its class, or of a lane that may be owed a turn.
     pub fn has_new_lane(&self, class: Class, lane: Lane) -> bool {
         match class.is_new_work() {

@@ -201,3 +201,21 @@ fn busy_process_leaves_a_place_of_a_fixed_limit_to_a_quiet_one() {
     submit(&admission, start_of("quiet")).unwrap();
     assert_eq!(submit(&admission, start_of("quiet")), Err(Refusal::Busy));
 }
+
+#[test]
+fn many_busy_processes_leave_a_place_to_a_quiet_one() {
+    let admission = Admission::new(FlowControl {
+        waiting_max: 8,
+        is_adaptive: false,
+        ..FlowControl::default()
+    });
+    let offer = || {
+        for number in 0..4_000 {
+            let _ = submit(&admission, start_of(&format!("busy{}", number % 40)));
+        }
+    };
+    offer();
+    admission.take_all();
+    offer();
+    submit(&admission, start_of("quiet")).unwrap();
+}

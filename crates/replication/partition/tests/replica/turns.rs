@@ -10,7 +10,8 @@ use skep_partition::limits::BATCHES_IN_FLIGHT_MAX;
 use skep_partition::{ConsensusEvent, Event, Refusal};
 use skep_protocol::{
     Command, ExpressionIntent, JobIntent, Key, LogEntry, MessageIntent,
-    ProcessInstanceCreationIntent, RecordType, RecordValue, TimerIntent, values,
+    ProcessInstanceCreationIntent, ProcessInstanceModificationIntent, RecordType, RecordValue,
+    TimerIntent, values,
 };
 
 /// Starts an instance that runs through a loop without end.
@@ -175,6 +176,74 @@ fn completion_takes_effect_together_with_its_long_output_mapping() {
     assert!(place.answer(request).unwrap().is_ok());
     assert_eq!(place.log.len(), before + 1);
     assert_eq!(results(&mut place, 1), ["80000200000"]);
+}
+
+#[test]
+fn start_with_several_long_expressions_is_answered_after_all() {
+    let mut place = with_long_expressions(&[]);
+    let mut process = ProcessBuilder::new("p").start();
+    for id in ["a", "b", "c", "d"] {
+        process = process.element("scriptTask", id, "").extension(SCRIPT);
+    }
+    place.deploy(&process.service_task("task", "work").end().xml());
+    let before = place.log.len();
+    let request = place.submit(Place::creation(r#"{"size":400000}"#));
+    while place.answer(request).is_none() {
+        place.settle();
+        std::thread::yield_now();
+    }
+    assert_eq!(place.log.len(), before + 1);
+    assert_eq!(place.activate().len(), 1);
+}
+
+#[test]
+fn deadline_does_not_overtake_a_completion_with_a_long_expression() {
+    let mut place = with_long_expressions(&[]);
+    let process = ProcessBuilder::new("p")
+        .start()
+        .service_task("task", "work")
+        .element("scriptTask", "step", "")
+        .extension(SCRIPT)
+        .timer_catch("later", "PT30S")
+        .end()
+        .timer_boundary("deadline", "task", "timeDuration", "PT1S");
+    place.deploy(&process.xml());
+    place.try_create(r#"{"size":400000}"#).unwrap();
+    let job = values::Job::default();
+    let completion = Command::new(place.activate()[0], JobIntent::Complete, job);
+    let request = place.submit(completion);
+    assert!(place.run().is_empty());
+    place.now += 2_000;
+    while place.answer(request).is_none() {
+        place.settle();
+        std::thread::yield_now();
+    }
+    assert!(place.answer(request).unwrap().is_ok());
+    assert_eq!(fired(&mut place), ["later"]);
+}
+
+#[test]
+fn termination_of_an_element_that_a_token_approaches_is_refused() {
+    let mut place = with_long_expressions(&[]);
+    let process = ProcessBuilder::new("p").start().timer_catch("wait", "PT1S");
+    let process = process.element("scriptTask", "step", "").extension(SCRIPT);
+    place.deploy(&process.end().xml());
+    let instance = place.try_create(r#"{"size":3000000}"#).unwrap();
+    let before = place.log.len();
+    while place.log.len() == before {
+        place.now += 500;
+        let proposed = place.run();
+        place.commit_all(proposed);
+    }
+    let value = values::ProcessInstanceModification {
+        terminate_element_ids: vec!["step".to_owned()],
+        ..Default::default()
+    };
+    let intent = ProcessInstanceModificationIntent::Modify;
+    let request = place.submit(Command::new(instance, intent, value));
+    place.settle();
+    let answer = format!("{:?}", place.answer(request));
+    assert!(answer.contains("a token is on its way"), "{answer}");
 }
 
 /// A request for the sum of the numbers up to `size`.

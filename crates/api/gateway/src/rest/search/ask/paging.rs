@@ -83,16 +83,14 @@ impl Indexes {
         search: &Search,
         prepare: impl Fn(&mut String) + Send + Sync,
     ) -> Result<Found, Problem> {
-        let answers = partitions
-            .iter()
-            .map(|partition| self.search(*partition, search.clone()));
+        let collected = &self.memory.begin_read();
+        // An answer counts at once, since it waits for those of the other partitions.
+        let answers = partitions.iter().map(|partition| async move {
+            let found = self.search(*partition, search.clone()).await?;
+            collected.grow(bytes_of(&found)).map_err(Failure::Memory)?;
+            Ok::<_, Problem>(found)
+        });
         let answers = try_join_all(answers).await?;
-        let mut collected = self.memory.begin_read();
-        let count = |found: &Found| collected.grow(bytes_of(found));
-        answers
-            .iter()
-            .try_for_each(count)
-            .map_err(Failure::Memory)?;
         let mut page = Found {
             total: answers.iter().map(|found| found.total).sum(),
             is_more: answers.iter().any(|found| found.is_more),
@@ -116,7 +114,7 @@ impl Indexes {
         mut sources: Vec<Source>,
         search: &Search,
         prepare: impl Fn(&mut String) + Send + Sync,
-        mut collected: Collected,
+        collected: &Collected,
     ) -> Result<(), Problem> {
         let mut bytes = 0;
         for remaining in (0..search.limit).rev() {
