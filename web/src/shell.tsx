@@ -8,42 +8,14 @@ import { call } from "./api/client.ts";
 import { leaderlessPartitions } from "./api/leaders.ts";
 import { features } from "./api/me.ts";
 import { useFreshness, useLoaded } from "./live.ts";
+import { isCurrent, offeredMenu, tabsAt } from "./menu.ts";
 import { go, usePlace } from "./router.ts";
 import { Account } from "./ui/account.tsx";
 import { IncompleteBanner } from "./ui/incomplete.tsx";
 import { type Site, SiteBanner } from "./ui/standby.tsx";
+import { Tabs } from "./ui/tabs.tsx";
 import { TenantSelect } from "./ui/tenant.tsx";
 import { duration } from "./ui/time.tsx";
-
-/** Path, label and icon of each view, in groups. Icons are outlines in a box of 16 by 16. */
-const groups = [
-  [
-    ["", "Home", "M2 7.5 8 2l6 5.5V14h-4v-4H6v4H2z"],
-    ["incidents", "Incidents", "M8 2l6.5 12h-13zM8 7v3m0 2v.01"],
-    ["instances", "Instances", "M6 3.5h8M6 8h8m-8 4.5h8M2 3.5h1M2 8h1m-1 4.5h1"],
-    ["tasks", "Tasks", "M2 2h12v12H2zm3 6 2 2.5L11 6"],
-    ["operations", "Operations", "M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3"],
-  ],
-  [
-    ["workers", "Workers", "M4 4h8v8H4zm2-2v2m4-2v2m-4 8v2m4-2v2M2 8h2m8 0h2"],
-    ["messages", "Messages", "M2 3.5h12v9H2zM2 4l6 5 6-5"],
-    ["timers", "Timers", "M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2m0 3v3l2 2"],
-  ],
-  [
-    ["processes", "Processes", "M2 2h5v5H2zm7 7h5v5H9zM7 4.5h4.5V9"],
-    ["decisions", "Decisions", "M2 2.5h12v11H2zM2 6h12M2 10h12M6.5 6v7.5"],
-    ["forms", "Forms", "M3 2h10v12H3zm2.5 3h5m-5 3h5m-5 3h2"],
-    ["variables", "Variables", "M6 2H4v4L2 8l2 2v4h2m4-12h2v4l2 2-2 2v4h-2"],
-    ["expressions", "Expressions", "M2 6h12M2 10h12"],
-    ["deploy", "Deploy", "M8 10.5V2M4.5 5.5 8 2l3.5 3.5M2 10v4h12v-4"],
-  ],
-  [
-    ["backups", "Backups", "M2 2.5h12V6H2zM3 6v8h10V6M6.5 9h3"],
-    ["cluster", "Cluster", "M2 2h12v5H2zm0 7h12v5H2zm2.5-4.5h1m-1 7h1"],
-    ["identity", "Identity", "M8 2a3 3 0 1 0 0 6 3 3 0 0 0 0-6M2.5 14c0-5 11-5 11 0z"],
-    ["audit", "Audit log", "M2 3h12M2 7h8m-8 4h4m3 1 2 2 3-4"],
-  ],
-] as const;
 
 /** Milliseconds between checks for leaders and the site's role: their changes write no record. */
 const LEADERS_EVERY = 5000;
@@ -89,9 +61,7 @@ export function Shell({ children, roleChanged }: Properties) {
   useLayoutEffect(() => {
     side.current?.togglePopover(false);
   }, [place]);
-  const offered = groups
-    .map((views) => views.filter(([path]) => !isSigningIn && mayOpen(path)))
-    .filter((views) => views.length > 0);
+  const tabs = tabsAt(place);
   return (
     <div class="shell">
       <a class="skip" href="#main">
@@ -103,17 +73,23 @@ export function Shell({ children, roleChanged }: Properties) {
           Skep
         </a>
         <nav aria-label="Views">
-          {offered.map((views) => (
-            <ul key={views[0]?.[0]}>
-              {views.map(([path, name, icon]) => (
-                <li key={path}>
-                  <a href={`/${path}`} aria-current={path === here ? "page" : undefined}>
-                    <Icon path={icon} />
-                    {name}
-                  </a>
-                </li>
-              ))}
-            </ul>
+          {(isSigningIn ? [] : offeredMenu()).map(([group, entries]) => (
+            <div key={group}>
+              <p id={`menu-${group}`}>{group}</p>
+              <ul aria-labelledby={`menu-${group}`}>
+                {entries.map((entry) => (
+                  <li key={entry.label}>
+                    <a
+                      href={entry.pages[0]?.href}
+                      aria-current={isCurrent(entry, place) ? "page" : undefined}
+                    >
+                      <Icon path={entry.icon} />
+                      {entry.label}
+                    </a>
+                  </li>
+                ))}
+              </ul>
+            </div>
           ))}
         </nav>
         <footer>
@@ -128,7 +104,7 @@ export function Shell({ children, roleChanged }: Properties) {
           </button>
           {!isSigningIn && mayOpen("search") && <SearchBox />}
           {isPerTenant(here) && <TenantSelect view={here} />}
-          <Live lacksLeader={leaderless.length > 0} isStandby={isStandby} />
+          {!isSigningIn && <Live lacksLeader={leaderless.length > 0} isStandby={isStandby} />}
         </header>
         <main id="main" tabIndex={-1}>
           {site && <SiteBanner site={site} isOutdated={!!siteError} />}
@@ -146,6 +122,7 @@ export function Shell({ children, roleChanged }: Properties) {
               )}
             </p>
           )}
+          {tabs && <Tabs {...tabs} />}
           {children}
         </main>
       </div>

@@ -14,6 +14,7 @@ import { Form, type Values } from "../ui/form.tsx";
 import { List } from "../ui/list.tsx";
 import { Empty, Failure, LongText, Title } from "../ui/parts.tsx";
 import { DeleteVersion } from "./deletion.tsx";
+import { DeployButton } from "./deploy/button.tsx";
 import { Download } from "./download.tsx";
 
 interface Deployed {
@@ -41,7 +42,7 @@ const Forms: View = ({ place: { path, query } }) => {
   if (path[1]) return <OneForm key={path[1]} id={path[1]} version={query.get("version")} />;
   return (
     <>
-      <Title>Forms</Title>
+      <Title actions={<DeployButton />}>Forms</Title>
       <section class="panel">
         <Filtered criteria={criteria}>
           {(filter, isFiltered) => (

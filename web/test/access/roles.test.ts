@@ -301,7 +301,9 @@ test("a reader is offered no change, and follows grants and revocations", async 
     await sees(page, `You are not a member of the tenant ${south}.`);
     await page.getByLabel("Tenant").selectOption(north);
     await sees(page, "1 instance is stuck");
-    assert.ok(!(await views(page)).includes("Deploy"));
+    await link(page, "Models").click();
+    await page.getByRole("heading", { name: "Processes" }).waitFor();
+    assert.equal(await link(page, "Deploy").count(), 0);
     await link(page, "Tasks").click();
     await rows(page).first().click();
     await sees(page, "read-only");

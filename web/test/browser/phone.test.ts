@@ -19,9 +19,11 @@ test("on a phone, the navigation is a menu", async () => {
       await page.getByLabel("Theme").waitFor();
       await picture(page, "phone-menu");
       await isAccessible(page);
-      await navigation.getByRole("link", { name: "Deploy" }).click();
-      await page.waitForURL("**/deploy");
+      await navigation.getByRole("link", { name: "Waiting" }).click();
+      await page.waitForURL("**/workers");
       await navigation.waitFor({ state: "hidden" });
+      await page.getByRole("link", { name: "Timers" }).click();
+      await page.getByRole("heading", { name: "Timers" }).waitFor();
     },
     phone,
   );

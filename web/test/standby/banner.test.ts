@@ -17,8 +17,7 @@ test("a standby shows its lag, and offers commands only after its promotion", ()
     await isAccessible(page);
     await picture(page, "standby-instance");
     const cancel = page.getByRole("button", { name: "Cancel instance" });
-    const deploy = page.getByRole("link", { name: "Deploy", exact: true });
-    assert.equal(await cancel.or(deploy).count(), 0);
+    assert.equal(await cancel.count(), 0);
 
     const response = await fetch(`${process.env.SKEP_MANAGEMENT}/actuator/standby/promote`, {
       method: "POST",
@@ -26,5 +25,4 @@ test("a standby shows its lag, and offers commands only after its promotion", ()
     assert.equal(response.status, 202, await response.text());
     await banner.waitFor({ state: "detached" });
     await cancel.waitFor();
-    await deploy.waitFor();
   }));

@@ -5,14 +5,11 @@ import type { View } from "../../app.tsx";
 import { address } from "../../router.ts";
 import { List } from "../../ui/list.tsx";
 import { Empty, Title } from "../../ui/parts.tsx";
-import { Tabs } from "../../ui/tabs.tsx";
+import { DeployButton } from "../deploy/button.tsx";
 import { latestVersions, NameFilter } from "../latest-versions.tsx";
 import type { Definition } from "./data.ts";
 import { Decision } from "./decision.tsx";
 import { Evaluations } from "./evaluations.tsx";
-
-// A path below /decisions would be the id of a decision.
-const tabs = { Deployed: "/decisions", Evaluations: "/decisions?tab=evaluations" };
 
 const Decisions: View = ({ place: { path, query } }) => {
   const id = path[1];
@@ -20,8 +17,7 @@ const Decisions: View = ({ place: { path, query } }) => {
   const isEvaluations = query.get("tab") === "evaluations";
   return (
     <>
-      <Title>Decisions</Title>
-      <Tabs label="Decisions" tabs={tabs} current={isEvaluations ? "Evaluations" : "Deployed"} />
+      {isEvaluations ? <Title>Evaluations</Title> : <Title actions={<DeployButton />}>Decisions</Title>}
       {isEvaluations ? <Evaluations query={query} /> : <Deployed query={query} />}
     </>
   );

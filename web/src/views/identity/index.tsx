@@ -3,6 +3,7 @@
 import { may, rights } from "../../access/rights.ts";
 import type { View } from "../../app.tsx";
 import { Empty, Title } from "../../ui/parts.tsx";
+import { Tabs } from "../../ui/tabs.tsx";
 import { Authorizations } from "./authorizations.tsx";
 import { Explain } from "./explain.tsx";
 import { labelOf, mayManage, stored, tenant } from "./kinds.ts";
@@ -34,18 +35,12 @@ const Identity: View = ({ place: { path, query } }) => {
   };
   return (
     <>
-      <Title name={tab?.label ?? "Identity"}>Identity</Title>
-      <nav class="tabs" aria-label="Identity">
-        {tabs.map((one) => (
-          <a
-            key={one.path}
-            href={`/identity/${one.path}`}
-            aria-current={one === tab ? "page" : undefined}
-          >
-            {one.label}
-          </a>
-        ))}
-      </nav>
+      <Tabs
+        label="Identity"
+        tabs={Object.fromEntries(tabs.map((one) => [one.label, `/identity/${one.path}`]))}
+        current={tab?.label ?? ""}
+      />
+      <Title>{tab?.label ?? "Identity"}</Title>
       {!rights().grants && (
         <p class="notice">
           Authorizations are not enforced: every caller has all permissions. Enforcing them requires

@@ -4,12 +4,10 @@ import { may, mayOnInstances } from "../../access/rights.ts";
 import { call, search } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { containing, matching, oneOf, period } from "../../criteria.ts";
-import { address } from "../../router.ts";
 import { Text } from "../../ui/cells.tsx";
 import { Filtered } from "../../ui/criteria.tsx";
 import { List } from "../../ui/list.tsx";
 import { Empty, Title } from "../../ui/parts.tsx";
-import { Tabs } from "../../ui/tabs.tsx";
 import { Time } from "../../ui/time.tsx";
 import { SendMessage } from "../play/events.tsx";
 import { OneMessage } from "./message.tsx";
@@ -23,30 +21,17 @@ import {
   subscriberOf,
 } from "./parts.tsx";
 
-const Messages: View = ({ place: { path, query } }) => {
+const Messages: View = ({ place: { path } }) => {
   const [, part] = path;
   if (part && part !== "subscriptions") return <OneMessage key={part} of={part} />;
-  const kept = { name: query.get("name") ?? "", key: query.get("key") ?? "" };
-  const readsMessages = may("MESSAGE", "READ");
-  const tabs = {
-    ...(readsMessages && { Published: address(["messages"], kept) }),
-    ...(mayOnInstances("READ") && {
-      "Open subscriptions": address(["messages", "subscriptions"], kept),
-    }),
-  };
-  const isPublished = readsMessages && !part;
+  const isPublished = may("MESSAGE", "READ") && !part;
   return (
     <>
       <Title
         actions={(mayOnInstances("UPDATE") || mayOnInstances("CREATE")) && <SendMessage name="" />}
       >
-        Messages
+        {isPublished ? "Messages" : "Open subscriptions"}
       </Title>
-      <Tabs
-        label="Messages"
-        tabs={tabs}
-        current={isPublished ? "Published" : "Open subscriptions"}
-      />
       <section class="panel">{isPublished ? <Published /> : <Subscriptions />}</section>
     </>
   );

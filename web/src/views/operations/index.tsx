@@ -84,7 +84,7 @@ const Operations: View = ({ place }) => {
           />
         }
       >
-        Operations
+        Batch operations
       </Title>
       <section class="panel">
         <List<Operation>
