@@ -12,6 +12,8 @@ export interface Criterion {
   placeholder?: string;
   /** The values that it can have, with their labels. */
   options?: Record<string, string>;
+  /** Whether its values are the ids of processes, which are offered by name. */
+  isProcess?: boolean;
   /** A typed value as the URL has it. */
   normalize?: (value: string) => string;
   /** The field of the search. Several criteria may share one, with different operators. */
@@ -34,6 +36,11 @@ export const matching = criterion({
   placeholder: "exact, or with *",
   condition: (value) => (value.includes("*") ? { $like: pattern(value) } : { $eq: value }),
 });
+
+export const byProcess: Criterion = {
+  ...matching("process", "Process", "processDefinitionId"),
+  isProcess: true,
+};
 
 export const byKey = criterion({
   condition: (value) => (/^\d{1,19}$/.test(value) ? { $eq: value } : "a key of up to 19 digits"),

@@ -80,7 +80,7 @@ export function Shell({ children, roleChanged }: Properties) {
                 {entries.map((entry) => (
                   <li key={entry.label}>
                     <a
-                      href={entry.pages[0]?.href}
+                      href={entry.pages[0]?.href ?? "/"}
                       aria-current={isCurrent(entry, place) ? "page" : undefined}
                     >
                       <Icon path={entry.icon} />

@@ -1,6 +1,7 @@
 // Cells that several lists share.
 
 import { mayOpen } from "../access/views.ts";
+import { Time } from "./time.tsx";
 
 /** A text that a narrow column may cut. */
 export const Text = ({ of }: { of: string | null | undefined }) =>
@@ -14,3 +15,19 @@ export function InstanceLink({ of }: { of: string | null }) {
     </a>
   );
 }
+
+/** A column of texts, which a file has too. */
+export const textColumn = <T,>(title: string, value: (item: T) => string | null | undefined) => ({
+  title,
+  value,
+  cell: (item: T) => <Text of={value(item)} />,
+});
+
+/** A column of moments, which a file has too. */
+export const timeColumn = <T,>(title: string, value: (item: T) => string) => ({
+  title,
+  value,
+  width: "140px",
+  isTime: true,
+  cell: (item: T) => <Time at={value(item)} />,
+});

@@ -1,7 +1,7 @@
 // Writes a list of any length into a file, page by page.
 
 import { useRef, useState } from "preact/hooks";
-import { type Page, Problem, type Search, search } from "../api/client.ts";
+import { type Page, Problem, type Search } from "../api/client.ts";
 import { csv, type Field, type Format, jsonLines, separatorFor } from "../table.ts";
 import { counted, Dialog, number } from "./parts.tsx";
 
@@ -10,17 +10,17 @@ const PAGE = 1000;
 /** A page that a busy cluster has refused is asked for again so often, after a second each. */
 const ATTEMPTS = 10;
 
-interface Properties<T> {
-  /** What the file is called, such as `instances`. */
-  name: string;
-  /** The path of the search, such as `/process-instances`. */
-  path: string;
-  query: () => Search;
-  /** Loads a page, for a list that is not the result of a single search. */
-  load?: (page: { limit: number; after?: string }, signal: AbortSignal) => Promise<Page<T>>;
+/** A list as a file. */
+export interface Exported<T> {
+  /** The search, which the file records. */
+  query: Search;
+  load: (page: { limit: number; after?: string }, signal: AbortSignal) => Promise<Page<T>>;
   fields: readonly Field<T>[];
-  /** Adds to the items of a page what the search does not have. */
-  complete?: ((items: T[], signal: AbortSignal) => Promise<T[]>) | undefined;
+}
+
+interface Properties<T> extends Exported<T> {
+  /** What the items are called, such as `instances`. */
+  name: string;
 }
 
 /** The button that exports what a filter finds, on all pages. */
@@ -47,7 +47,10 @@ function Choice<T>(props: Properties<T> & { close: () => void }) {
     const parts = write(props, format, end.current.signal, (rows, page) =>
       setDone({ rows, total: page.totalItems, isMore: page.hasMoreTotalItems }),
     );
-    save(new Blob(await parts, { type: format.type }), `${props.name}.${format.extension}`);
+    save(
+      new Blob(await parts, { type: format.type }),
+      `${props.name.replaceAll(" ", "-")}.${format.extension}`,
+    );
   };
   const close = () => {
     end.current.abort();
@@ -88,25 +91,20 @@ function Choice<T>(props: Properties<T> & { close: () => void }) {
 
 /** The parts of the file. Each page becomes a blob at once, which browsers keep out of memory. */
 async function write<T>(
-  { path, query, load, complete }: Properties<T>,
+  { query, load }: Properties<T>,
   format: Format<T>,
   signal: AbortSignal,
   tell: (rows: number, page: Page<T>["page"]) => void,
 ): Promise<Blob[]> {
-  const asked = query();
-  const parts = [new Blob([format.begin(location.href, asked)])];
+  const parts = [new Blob([format.begin(location.href, query)])];
   let rows = 0;
   let after: string | undefined;
   while (true) {
     const next = { limit: PAGE, ...(after && { after }) };
-    const page = await patient(
-      () => load?.(next, signal) ?? search<T>(path, { ...asked, page: next }, signal),
-      signal,
-    );
+    const page = await patient(() => load(next, signal), signal);
     if (page.items.length === 0) return parts;
-    const items = complete ? await complete(page.items, signal) : page.items;
-    parts.push(new Blob([items.map(format.row).join("")]));
-    rows += items.length;
+    parts.push(new Blob([page.items.map(format.row).join("")]));
+    rows += page.items.length;
     tell(rows, page.page);
     if (!page.page.endCursor) return parts;
     after = page.page.endCursor;

@@ -3,12 +3,35 @@
 import { useEffect, useId, useRef, useState } from "preact/hooks";
 import { type Known, type Offer, offersFor } from "../offers.ts";
 import { readLine } from "../parse-words.ts";
-import { address, go, usePlace } from "../router.ts";
-import { joined, type Meaning, typed, type Word, withWords, wordsOf } from "../words.ts";
-import { Empty, Title } from "./parts.tsx";
+import { address, go, type Place, usePlace } from "../router.ts";
+import { faultIn, joined, type Meaning, typed, type Word, withWords, wordsOf } from "../words.ts";
+import type { Filters } from "./listing.tsx";
 
-/** The filter of a list. `known` has values that exist, such as the ids of processes. */
-export function Filter(props: { meanings: readonly Meaning[]; known?: Known; example: string }) {
+interface Properties {
+  meanings: readonly Meaning[];
+  /** Values that exist, such as the ids of processes. */
+  known: Known;
+  example: string;
+}
+
+/** The filter of a list that has words. */
+export function wordFilters({ path, query }: Place, props: Properties): Filters {
+  const fault = faultIn(query, props.meanings);
+  const rest = fault ? {} : withWords(query, [], props.meanings);
+  return {
+    fields: (
+      <div class="field words">
+        <span aria-hidden="true">Filter</span>
+        <Filter {...props} />
+      </div>
+    ),
+    isActive: wordsOf(query, props.meanings).length > 0,
+    fault: fault || undefined,
+    clear: () => go(address(path, rest), { replace: true }),
+  };
+}
+
+function Filter(props: Properties) {
   const { meanings, known } = props;
   const place = usePlace();
   const words = wordsOf(place.query, meanings);
@@ -95,7 +118,7 @@ export function Filter(props: { meanings: readonly Meaning[]; known?: Known; exa
         input={input}
         text={text}
         fault={fault}
-        hint={words.length === 0 ? `Filter, such as ${props.example}` : "and …"}
+        hint={words.length === 0 ? `such as ${props.example}` : "and …"}
         type={(next) => {
           setText(next);
           setFault("");
@@ -103,37 +126,10 @@ export function Filter(props: { meanings: readonly Meaning[]; known?: Known; exa
         add={add}
         removeLast={() => words.length > 0 && edit(words.length - 1)}
       />
-      {words.length > 0 && (
-        <button type="button" class="plain" onClick={() => show([])}>
-          Clear
-        </button>
-      )}
       <p id={`${id}-fault`} class="fault" role="alert">
         {fault}
       </p>
     </div>
-  );
-}
-
-/** A view whose address is no filter: it shows nothing rather than too much. */
-export function Refused(props: {
-  name: string;
-  fault: string;
-  meanings: readonly Meaning[];
-  known: Known;
-}) {
-  return (
-    <>
-      <Title>{props.name}</Title>
-      <section class="panel">
-        <header>
-          <Filter meanings={props.meanings} known={props.known} example="order" />
-        </header>
-        <Empty title={props.fault}>
-          <a href={`/${props.name.toLowerCase()}`}>Show all</a>
-        </Empty>
-      </section>
-    </>
   );
 }
 

@@ -7,7 +7,7 @@ import { formVariables, type Variables } from "../form/values.ts";
 import type { FormDraft, ShownForm } from "../form.ts";
 import { plain, read, write } from "../json.ts";
 import { loadPart } from "./part.ts";
-import { Failure } from "./parts.tsx";
+import { Failure, Loading } from "./parts.tsx";
 
 /** Reads the input: its variables and chosen files, or `undefined` while it is invalid. */
 export type Values = (options?: {
@@ -87,7 +87,7 @@ export function Form(props: {
           These fields depend on hidden variables and will not be set: {shown.uncomputed.join(", ")}
         </p>
       )}
-      {!shown && !error && <p class="task-loading muted">Loading the form…</p>}
+      {!shown && !error && <Loading what="the form" />}
       <div ref={box} />
     </>
   );

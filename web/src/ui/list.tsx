@@ -6,7 +6,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { rightsVersion } from "../access/rights.ts";
 import type { Page } from "../api/client.ts";
 import { useLoaded } from "../live.ts";
-import { Failure } from "./parts.tsx";
+import { Failure, Loading } from "./parts.tsx";
 import { usePhone } from "./phone.ts";
 import { useSteady } from "./steady.ts";
 
@@ -46,7 +46,7 @@ export interface Sorting {
 /** A row of two lines: title and state above, details and time below. */
 export type Brief = [ComponentChildren, ComponentChildren, ComponentChildren, ComponentChildren];
 
-interface Properties<T> {
+export interface ListProperties<T> {
   /** What the list is of, for those who do not see it. */
   name: string;
   /** What the list depends on: when it changes, the list begins anew. */
@@ -72,7 +72,7 @@ interface Properties<T> {
  * The list. The cluster's changes show in its first page; later pages stay as they were read. A long
  * list does not move while somebody points at it, chooses rows or has read on.
  */
-export function List<T>(props: Properties<T>) {
+export function List<T>(props: ListProperties<T>) {
   const inputs = [...props.inputs, rightsVersion()];
   const of = JSON.stringify(inputs);
   const loaded = useLoaded((signal) => props.load({ limit: PAGE }, signal), inputs, props.refresh);
@@ -177,7 +177,7 @@ export function List<T>(props: Properties<T>) {
           <Spacer height={(items.length - end) * height} />
         </tbody>
       </table>
-      {!first.page && <p class="more">Loading…</p>}
+      {!first.page && <Loading what={props.name.toLowerCase()} />}
       <Failure error={failure ?? loaded.error} />
       {hasMore && (
         <p class="more">
@@ -253,7 +253,7 @@ function ChooseAll<T>(props: Selection<T> & { items: T[]; itemKey: (item: T) => 
 }
 
 /** Sorts the list on a phone, where it has no column headings. */
-function SortMenu<T>({ columns, sorting, onSort }: Properties<T>) {
+function SortMenu<T>({ columns, sorting, onSort }: ListProperties<T>) {
   const choices = columns.flatMap(({ field, title }) =>
     field ? (["DESC", "ASC"] as const).map((order) => ({ field, order, title })) : [],
   );
@@ -288,7 +288,7 @@ function Head<T>({
   selection,
   items,
   itemKey,
-}: Properties<T> & { items: T[] }) {
+}: ListProperties<T> & { items: T[] }) {
   const sort = (field: string) => {
     const isDescending = sorting?.field === field && sorting.order === "DESC";
     onSort?.({ field, order: isDescending ? "ASC" : "DESC" });

@@ -53,6 +53,11 @@ export function Empty({ title, children }: { title: string; children?: Component
   );
 }
 
+/** Stands in the place of what is on its way. */
+export function Loading({ what }: { what: string }) {
+  return <p class="empty loading">Loading {what}…</p>;
+}
+
 /** A text that may be long. It scrolls, so it can also be reached by keyboard. */
 export function LongText({ text }: { text: string }) {
   return (

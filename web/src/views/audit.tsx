@@ -2,15 +2,12 @@
 
 import { rights } from "../access/rights.ts";
 import { mayOpen } from "../access/views.ts";
-import { type Search, search } from "../api/client.ts";
 import type { View } from "../app.tsx";
-import { byKey, containing, enumLabel, type Filter, matching, oneOf, period } from "../criteria.ts";
-import type { Field } from "../table.ts";
-import { InstanceLink, Text } from "../ui/cells.tsx";
-import { Filtered } from "../ui/criteria.tsx";
-import { Export } from "../ui/export.tsx";
-import { type Column, List } from "../ui/list.tsx";
-import { Empty, Title } from "../ui/parts.tsx";
+import { byKey, containing, enumLabel, matching, oneOf, period } from "../criteria.ts";
+import { InstanceLink, textColumn } from "../ui/cells.tsx";
+import { useCriteria } from "../ui/criteria.tsx";
+import { type ListColumn, Listing } from "../ui/listing.tsx";
+import { Title } from "../ui/parts.tsx";
 import { State } from "../ui/state.tsx";
 import { Time } from "../ui/time.tsx";
 import { actorOf } from "./instance/setter.ts";
@@ -74,13 +71,9 @@ function Operation({ entry }: { entry: Entry }) {
 
 const rejection = (entry: Entry) => entry.result === "FAIL" && <State kind="stuck">Rejected</State>;
 const time = (entry: Entry) => <Time at={entry.timestamp} />;
-const text = (title: string, value: (entry: Entry) => string | null) => ({
-  title,
-  value,
-  cell: (entry: Entry) => <Text of={value(entry)} />,
-});
+const text = textColumn<Entry>;
 
-const columns = (): (Column<Entry> & Field<Entry>)[] => [
+const columns = (): ListColumn<Entry>[] => [
   { title: "Time", width: "140px", cell: time, value: (entry) => entry.timestamp, isTime: true },
   { ...text("Actor", actorOf), width: "12%" },
   {
@@ -106,49 +99,29 @@ const columns = (): (Column<Entry> & Field<Entry>)[] => [
   },
 ];
 
-const newest = (filter: Filter): Search => ({
-  filter,
-  sort: [{ field: "timestamp", order: "DESC" }],
-});
-
-const Audit: View = () => (
-  <>
-    <Title>Audit log</Title>
-    <section class="panel">
-      <Filtered
-        criteria={
-          rights().tenants ? [...criteria, matching("in", "Tenant ID", "tenantId")] : criteria
-        }
-        actions={(filter) => (
-          <Export<Entry>
-            name="audit-log"
-            path={PATH}
-            query={() => newest(filter)}
-            fields={columns()}
-          />
-        )}
-      >
-        {(filter, isFiltered) => (
-          <List<Entry>
-            name="Audit log"
-            inputs={[filter]}
-            load={(page, signal) => search(PATH, { ...newest(filter), page }, signal)}
-            itemKey={(entry) => entry.auditLogKey}
-            columns={columns()}
-            brief={(entry) => [
-              <Operation key="operation" entry={entry} />,
-              rejection(entry),
-              [entry.actorId, objectOf(entry)].filter(Boolean).join(" · "),
-              time(entry),
-            ]}
-            empty={
-              <Empty title={isFiltered ? "No entry matches the filter." : "No entries yet."} />
-            }
-          />
-        )}
-      </Filtered>
-    </section>
-  </>
-);
+const Audit: View = () => {
+  const filters = useCriteria(
+    rights().tenants ? [...criteria, matching("in", "Tenant ID", "tenantId")] : criteria,
+  );
+  return (
+    <>
+      <Title>Audit log</Title>
+      <Listing<Entry>
+        noun="audit log entries"
+        filters={filters}
+        source={PATH}
+        query={{ filter: filters.filter, sort: [{ field: "timestamp", order: "DESC" }] }}
+        itemKey={(entry) => entry.auditLogKey}
+        columns={columns()}
+        brief={(entry) => [
+          <Operation key="operation" entry={entry} />,
+          rejection(entry),
+          [entry.actorId, objectOf(entry)].filter(Boolean).join(" · "),
+          time(entry),
+        ]}
+      />
+    </>
+  );
+};
 
 export const auditView = { audit: Audit };

@@ -3,14 +3,14 @@
 import { useState } from "preact/hooks";
 import { may } from "../access/rights.ts";
 import { selectedTenant } from "../access/tenant.ts";
-import { call, search } from "../api/client.ts";
+import { call } from "../api/client.ts";
 import type { View } from "../app.tsx";
 import { containing } from "../criteria.ts";
 import { read, write } from "../json.ts";
 import { useLoaded } from "../live.ts";
-import { Filtered } from "../ui/criteria.tsx";
-import { List } from "../ui/list.tsx";
-import { Dialog, Empty, Failure, LongText, Title } from "../ui/parts.tsx";
+import { useCriteria } from "../ui/criteria.tsx";
+import { Listing } from "../ui/listing.tsx";
+import { Dialog, Failure, LongText, Title } from "../ui/parts.tsx";
 import { Input, Select } from "./identity/parts.tsx";
 
 interface Variable {
@@ -33,6 +33,7 @@ const shownValue = (one: Variable) =>
 const ClusterVariables: View = () => {
   const [dialog, setDialog] = useState<{ create?: true; open?: Variable; remove?: Variable }>({});
   const close = () => setDialog({});
+  const filters = useCriteria(criteria);
   const tenantId = selectedTenant();
   const scope = tenantId && { $or: [{ scope: "GLOBAL" }, { tenantId }] };
   const name = (one: Variable) => (
@@ -59,41 +60,26 @@ const ClusterVariables: View = () => {
   return (
     <>
       <Title actions={creation}>Cluster variables</Title>
-      <section class="panel">
-        <Filtered criteria={criteria}>
-          {(filter, isFiltered) => (
-            <List<Variable>
-              name="Cluster variables"
-              inputs={[filter]}
-              load={(page, signal) =>
-                search(
-                  PATH,
-                  { filter: { ...filter, ...scope }, sort: [{ field: "name" }], page },
-                  signal,
-                )
-              }
-              itemKey={pathOf}
-              columns={[
-                { title: "Name", width: "25%", cell: name },
-                { title: "Value", cell: shownValue },
-                { title: "Scope", width: "160px", cell: scopeOf },
-                { title: <span class="hidden">Actions</span>, width: "90px", cell: deletion },
-              ]}
-              brief={(one) => [name(one), deletion(one), shownValue(one), scopeOf(one)]}
-              empty={
-                <Empty
-                  title={
-                    isFiltered ? "No variable matches the filter." : "No cluster variables yet."
-                  }
-                />
-              }
-            />
-          )}
-        </Filtered>
-        <p class="more muted">
-          Expressions read them as <code>camunda.vars.env.NAME</code>.
-        </p>
-      </section>
+      <Listing<Variable>
+        noun="cluster variables"
+        filters={filters}
+        source={PATH}
+        exportSource={(body, signal) =>
+          call("POST", `${PATH}/search?truncateValues=false`, { body, signal })
+        }
+        query={{ filter: { ...filters.filter, ...scope }, sort: [{ field: "name" }] }}
+        itemKey={pathOf}
+        columns={[
+          { title: "Name", width: "25%", cell: name, value: (one) => one.name },
+          { title: "Value", cell: shownValue, value: (one) => (one.isHidden ? null : one.value) },
+          { title: "Scope", width: "160px", cell: scopeOf, value: scopeOf },
+          { title: <span class="hidden">Actions</span>, width: "90px", cell: deletion },
+        ]}
+        brief={(one) => [name(one), deletion(one), shownValue(one), scopeOf(one)]}
+      />
+      <p class="muted">
+        Expressions read them as <code>camunda.vars.env.NAME</code>.
+      </p>
       {dialog.create && <Create close={close} />}
       {dialog.open && <Edit variable={dialog.open} close={close} />}
       {dialog.remove && <Delete variable={dialog.remove} close={close} />}

@@ -3,15 +3,15 @@
 import { useMemo, useRef } from "preact/hooks";
 import { may } from "../access/rights.ts";
 import { mayOpen } from "../access/views.ts";
-import type { Page } from "../api/client.ts";
+import type { Page, Search } from "../api/client.ts";
 import type { View } from "../app.tsx";
-import { containing, type Filter } from "../criteria.ts";
+import { containing } from "../criteria.ts";
 import { searchUpTo } from "../form/sources.ts";
 import { useLoaded } from "../live.ts";
 import { address, refine } from "../router.ts";
-import { Filtered } from "../ui/criteria.tsx";
+import { useCriteria } from "../ui/criteria.tsx";
 import { Form, type Values } from "../ui/form.tsx";
-import { List } from "../ui/list.tsx";
+import { type ListColumn, Listing } from "../ui/listing.tsx";
 import { Empty, Failure, LongText, Title } from "../ui/parts.tsx";
 import { DeleteVersion } from "./deletion.tsx";
 import { DeployButton } from "./deploy/button.tsx";
@@ -31,45 +31,53 @@ const link = ({ formId }: Deployed) => <a href={address(["forms", formId])}>{for
 const REFRESH = { pause: 10_000 };
 
 /** In alphabetical order, whatever the letter case. */
-async function latestForms(filter: Filter, signal: AbortSignal): Promise<Page<Deployed>> {
+async function latestForms({ filter }: Search, signal: AbortSignal): Promise<Page<Deployed>> {
   const query = { filter: { ...filter, isLatestVersion: true } };
   const { items, page } = await searchUpTo<Deployed>("/forms/search", query, Infinity, signal);
   items.sort((one, other) => one.formId.localeCompare(other.formId));
   return { items, page: { ...page, endCursor: null } };
 }
 
-const Forms: View = ({ place: { path, query } }) => {
-  if (path[1]) return <OneForm key={path[1]} id={path[1]} version={query.get("version")} />;
+const columns: ListColumn<Deployed>[] = [
+  { title: "Form", cell: link, value: (item) => item.formId },
+  {
+    title: "Key",
+    width: "180px",
+    cell: (item) => <code>{item.formKey}</code>,
+    value: (item) => item.formKey,
+  },
+  {
+    title: "Version",
+    width: "90px",
+    isNumber: true,
+    cell: (item) => item.version,
+    value: (item) => item.version,
+  },
+];
+
+const Forms: View = ({ place: { path, query } }) =>
+  path[1] ? <OneForm key={path[1]} id={path[1]} version={query.get("version")} /> : <All />;
+
+function All() {
+  const filters = useCriteria(criteria);
   return (
     <>
       <Title actions={<DeployButton />}>Forms</Title>
-      <section class="panel">
-        <Filtered criteria={criteria}>
-          {(filter, isFiltered) => (
-            <List<Deployed>
-              name="Forms"
-              inputs={[filter]}
-              refresh={REFRESH}
-              load={(_, signal) => latestForms(filter, signal)}
-              itemKey={(item) => item.formKey}
-              columns={[
-                { title: "Form", cell: link },
-                { title: "Key", width: "180px", cell: (item) => <code>{item.formKey}</code> },
-                { title: "Version", width: "90px", isNumber: true, cell: (item) => item.version },
-              ]}
-              brief={(item) => [link(item), null, item.formKey, `Version ${item.version}`]}
-              empty={
-                <Empty title={isFiltered ? "No form matches the filter." : "No form is deployed."}>
-                  {mayOpen("deploy") && <a href="/deploy">Deploy a form</a>}
-                </Empty>
-              }
-            />
-          )}
-        </Filtered>
-      </section>
+      <Listing<Deployed>
+        noun="forms"
+        filters={filters}
+        source={latestForms}
+        query={{ filter: filters.filter }}
+        refresh={REFRESH}
+        itemKey={(item) => item.formKey}
+        columns={columns}
+        brief={(item) => [link(item), null, item.formKey, `Version ${item.version}`]}
+        empty="No form is deployed yet."
+        hint={mayOpen("deploy") && <a href="/deploy">Deploy a form</a>}
+      />
     </>
   );
-};
+}
 
 function OneForm({ id, version }: { id: string; version: string | null }) {
   // Not live: each version comes with its whole schema.

@@ -1,29 +1,35 @@
 // Filter and order of the lists of deployed processes and decisions.
 
-import { useState } from "preact/hooks";
 import type { Page, Search } from "../api/client.ts";
+import { containing } from "../criteria.ts";
 import { searchUpTo } from "../form/sources.ts";
 import { refine } from "../router.ts";
+import { useCriteria } from "../ui/criteria.tsx";
 import type { Sorting } from "../ui/list.tsx";
 
-/** The search that the URL asks for, and the matching properties of a `List`. */
-export function latestVersions<T extends { name: string | null }>(
+const criteria = [containing("q", "Name or ID", "name")];
+
+/** The properties of a `Listing` for the search that the URL asks for. */
+export function useLatestVersions<T extends { name: string | null }>(
   query: URLSearchParams,
   path: string,
   idField: keyof T & string,
 ) {
-  const text = query.get("q")?.trim();
-  const part = { $ilike: `*${text?.replaceAll("\\", "\\\\")}*` };
+  const filters = useCriteria(criteria, ["sort", "order"]);
+  const part = filters.filter.name;
   const sorting: Sorting = {
     field: query.get("sort") === idField ? idField : "name",
     order: query.get("order") === "DESC" ? "DESC" : "ASC",
   };
   const latest: Search = {
-    filter: { isLatestVersion: true, ...(text && { $or: [{ name: part }, { [idField]: part }] }) },
+    filter: {
+      isLatestVersion: true,
+      ...(!!part && { $or: [{ name: part }, { [idField]: part }] }),
+    },
     sort: [{ field: idField }],
   };
   // The API sorts the latest versions only by their ids.
-  const load = async (_: unknown, signal: AbortSignal): Promise<Page<T>> => {
+  const source = async (_: unknown, signal: AbortSignal): Promise<Page<T>> => {
     const { items, page } = await searchUpTo<T>(`${path}/search`, latest, Infinity, signal);
     const keyOf = (item: T) => (sorting.field === "name" && item.name) || String(item[idField]);
     const sign = sorting.order === "ASC" ? 1 : -1;
@@ -34,21 +40,5 @@ export function latestVersions<T extends { name: string | null }>(
     };
   };
   const onSort = ({ field, order }: Sorting) => refine({ sort: field, order });
-  return { latest, list: { inputs: [latest, sorting], load, sorting, onSort } };
-}
-
-export function NameFilter({ query }: { query: URLSearchParams }) {
-  const [typed, setTyped] = useState(query.get("q") ?? "");
-  return (
-    <input
-      class="name-filter"
-      aria-label="Filter by name or ID"
-      placeholder="Filter by name or ID"
-      value={typed}
-      onInput={({ currentTarget: { value } }) => {
-        setTyped(value);
-        refine({ q: value });
-      }}
-    />
-  );
+  return { filters, query: latest, inputs: [sorting], source, sorting, onSort };
 }

@@ -234,7 +234,7 @@ test("an administrator grants, explains and revokes access", async () => {
     await dialog(page, "Delete");
     await link(page, "admin").waitFor();
     assert.equal(await link(page, role).count(), 0);
-    await page.getByLabel("Filter").fill("task-");
+    await page.getByLabel("Role ID").fill("task-");
     await link(page, "admin").waitFor({ state: "hidden" });
     await link(page, "task-worker").click();
     await sees(page, "Tasks of a candidate group");
@@ -362,7 +362,7 @@ test("a task worker has only an inbox with their own tasks", async () => {
     await page.locator(".assignee").getByText("Assigned to me").waitFor();
     for (const name of ["Unassign", "Assign", "Edit", "Diagram"])
       assert.equal(await button(page, name).count(), 0);
-    await page.getByLabel("assignee or variable value").fill("HONE");
+    await page.getByLabel("Text").fill("HONE");
     await page.waitForURL(/q=HONE/);
     await rows(page).getByText("item: honey").waitFor();
     await button(page, "History").click();

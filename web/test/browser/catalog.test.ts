@@ -71,6 +71,6 @@ test("a cluster variable keeps its digits, and is not overwritten unseen", async
     await page.getByRole("cell", { name: "9007199254740993" }).waitFor();
     await button(page, `Delete ${name}`).click();
     await button(page, "Delete variable").click();
-    await page.getByText("No variable matches").waitFor();
+    await page.getByText("No cluster variables match").waitFor();
   });
 });

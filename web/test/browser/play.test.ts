@@ -148,8 +148,8 @@ test("an ended instance, a process and a decision are found and deleted", async 
       await page.getByRole("link", { name, exact: true }).first().click();
       await button(page, "Delete").click();
       await button(page, "Delete version").click();
-      await page.getByLabel("Filter by name or ID").fill(id);
-      await page.getByText("matches the filter").waitFor();
+      await page.getByLabel("Name or ID").fill(id);
+      await page.getByText("match the filter").waitFor();
     }
   });
 });

@@ -73,7 +73,7 @@ test("the keyboard leads from task to task, and drafts are kept", async () => {
       await page.waitForURL((url) => url.href !== before);
       await hasFocus(input);
     };
-    await page.getByRole("heading", { name: "60 tasks" }).waitFor();
+    await page.getByRole("heading", { name: "Tasks 60" }).waitFor();
     await signIn(page, "ann");
     await tabTo(page, rows(page).first());
     await page.keyboard.press("End");
@@ -90,7 +90,7 @@ test("the keyboard leads from task to task, and drafts are kept", async () => {
     await opens("Alt+ArrowUp");
     await opens("Control+Enter");
     assert.equal(page.url(), second);
-    await page.getByRole("heading", { name: "59 tasks" }).waitFor();
+    await page.getByRole("heading", { name: "Tasks 59" }).waitFor();
     await page.keyboard.press("Escape");
     await hasFocus(rows(page).nth(50));
 
@@ -125,9 +125,9 @@ test("filters, order and export cover both kinds of tasks", async () => {
     await lists(page, "LN-3", "LN-1");
     assert.deepEqual((await exported(page, /CSV/)).match(/LN-\d+/g), ["LN-3", "LN-1"]);
     await page.getByLabel("Candidate group").fill("");
-    await page.getByLabel("assignee or variable value").fill("ln-2");
+    await page.getByLabel("Text").fill("ln-2");
     await lists(page, "LN-24", "LN-2");
-    await page.getByLabel("assignee or variable value").fill("REDI");
+    await page.getByLabel("Text").fill("REDI");
     await lists(page, "LN-3", "LN-1");
     await rows(page).getByText("group: credit").nth(1).waitFor();
     await page.getByLabel("Variables to show").fill("due");
@@ -323,7 +323,7 @@ test("on a phone, the task takes the place of the list", async () => {
     await fitsScreen(page);
     await isAccessible(page);
     await complete(page);
-    await page.getByText("No tasks match the filters").waitFor();
+    await page.getByText("No tasks match the filter").waitFor();
   };
   await withPage(`/tasks?process=${id}`, use, { width: 390, colours: "dark" });
 });
@@ -352,7 +352,7 @@ test("the next task ignores a repeated completion, and gets early typing", async
       { times: 1 },
     );
     assert.equal(await complete(page), '{"variables":{"note":"second"}}');
-    await page.getByRole("heading", { name: "1 task" }).waitFor();
+    await page.getByRole("heading", { name: "Tasks 1", exact: true }).waitFor();
     await hasFocus(input);
     assert.equal(await complete(page), '{"variables":{"note":"a/b c"}}');
   });

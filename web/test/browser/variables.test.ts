@@ -30,7 +30,7 @@ test("a variable is set in all found that still run", async () => {
       .waitFor();
     const refused = page.getByRole("listitem").filter({ hasText: /^1\s*rejected/ });
     await refused.getByRole("link", { name: ended ?? "" }).waitFor();
-    await page.getByText("No instances match this filter.").waitFor();
+    await page.getByText("No instances match the filter.").waitFor();
     await picture(page, "set-variable-result");
   });
   const filter = { processInstanceKey: { $in: instances }, name: "order" };

@@ -3,10 +3,11 @@
 import { mayOpen } from "../../access/views.ts";
 import type { View } from "../../app.tsx";
 import { address } from "../../router.ts";
-import { List } from "../../ui/list.tsx";
-import { Empty, Title } from "../../ui/parts.tsx";
+import { textColumn } from "../../ui/cells.tsx";
+import { type ListColumn, Listing } from "../../ui/listing.tsx";
+import { Title } from "../../ui/parts.tsx";
 import { DeployButton } from "../deploy/button.tsx";
-import { latestVersions, NameFilter } from "../latest-versions.tsx";
+import { useLatestVersions } from "../latest-versions.tsx";
 import type { Definition } from "./data.ts";
 import { Decision } from "./decision.tsx";
 import { Evaluations } from "./evaluations.tsx";
@@ -17,54 +18,56 @@ const Decisions: View = ({ place: { path, query } }) => {
   const isEvaluations = query.get("tab") === "evaluations";
   return (
     <>
-      {isEvaluations ? <Title>Evaluations</Title> : <Title actions={<DeployButton />}>Decisions</Title>}
+      {isEvaluations ? (
+        <Title>Evaluations</Title>
+      ) : (
+        <Title actions={<DeployButton />}>Decisions</Title>
+      )}
       {isEvaluations ? <Evaluations query={query} /> : <Deployed query={query} />}
     </>
   );
 };
 
+const nameOf = (item: Definition) => item.name || item.decisionDefinitionId;
+
+const columns: ListColumn<Definition>[] = [
+  {
+    title: "Decision",
+    field: "name",
+    cell: (item) => <a href={address(["decisions", item.decisionDefinitionId])}>{nameOf(item)}</a>,
+    value: nameOf,
+  },
+  {
+    title: "ID",
+    field: "decisionDefinitionId",
+    cell: (item) => <code>{item.decisionDefinitionId}</code>,
+    value: (item) => item.decisionDefinitionId,
+  },
+  { ...textColumn("DRD", (item: Definition) => item.decisionRequirementsName), isMinor: true },
+  {
+    title: "Version",
+    width: "90px",
+    isNumber: true,
+    cell: (item) => item.version,
+    value: (item) => item.version,
+  },
+];
+
 function Deployed({ query }: { query: URLSearchParams }) {
-  const { list } = latestVersions<Definition>(
+  const list = useLatestVersions<Definition>(
     query,
     "/decision-definitions",
     "decisionDefinitionId",
   );
   return (
-    <section class="panel" aria-label="Deployed">
-      <header>
-        <NameFilter query={query} />
-      </header>
-      <List<Definition>
-        name="Decisions"
-        {...list}
-        itemKey={(item) => item.decisionDefinitionKey}
-        columns={[
-          {
-            title: "Decision",
-            field: "name",
-            cell: (item) => (
-              <a href={address(["decisions", item.decisionDefinitionId])}>
-                {item.name || item.decisionDefinitionId}
-              </a>
-            ),
-          },
-          {
-            title: "ID",
-            field: "decisionDefinitionId",
-            cell: (item) => <code>{item.decisionDefinitionId}</code>,
-          },
-          { title: "DRD", isMinor: true, cell: (item) => item.decisionRequirementsName },
-          { title: "Version", width: "90px", isNumber: true, cell: (item) => item.version },
-        ]}
-        empty={
-          <Empty
-            title={query.has("q") ? "No decision matches the filter." : "No decision is deployed."}
-          >
-            {mayOpen("deploy") && <a href="/deploy">Deploy a DMN file</a>}
-          </Empty>
-        }
-      />
-    </section>
+    <Listing<Definition>
+      noun="decisions"
+      {...list}
+      itemKey={(item) => item.decisionDefinitionKey}
+      columns={columns}
+      empty="No decision is deployed yet."
+      hint={mayOpen("deploy") && <a href="/deploy">Deploy a DMN file</a>}
+    />
   );
 }
 

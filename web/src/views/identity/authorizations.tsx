@@ -2,10 +2,11 @@
 
 import { useState } from "preact/hooks";
 import { may } from "../../access/rights.ts";
-import { call, search } from "../../api/client.ts";
-import { refine } from "../../router.ts";
-import { type Column, List } from "../../ui/list.tsx";
-import { Dialog, Empty } from "../../ui/parts.tsx";
+import { call } from "../../api/client.ts";
+import { matching, oneOf } from "../../criteria.ts";
+import { useCriteria } from "../../ui/criteria.tsx";
+import { type ListColumn, Listing } from "../../ui/listing.tsx";
+import { Dialog } from "../../ui/parts.tsx";
 import { kindOf, owners, role, user } from "./kinds.ts";
 import { IdInput, optionsOf, Reference, Select } from "./parts.tsx";
 import {
@@ -41,9 +42,10 @@ const blank: Authorization = {
   permissionTypes: [],
 };
 
-const ownerColumn: Column<Authorization> = {
+const ownerColumn: ListColumn<Authorization> = {
   title: "Owner",
   width: "20%",
+  value: ({ ownerType, ownerId }) => `${kindOf(ownerType)?.noun} ${ownerId}`,
   cell: ({ ownerType, ownerId }) => (
     <>
       <span class="muted">{kindOf(ownerType)?.noun}</span>{" "}
@@ -56,6 +58,14 @@ const ownerColumn: Column<Authorization> = {
 export function Authorizations({ owner, query }: { owner?: Owner; query?: URLSearchParams }) {
   const [open, setOpen] = useState<{ action: "edit" | "delete" | "show"; item: Authorization }>();
   const close = () => setOpen(undefined);
+  const types = resourceTypes();
+  const filters = useCriteria([
+    { ...matching("owner", "Owner ID", "ownerId"), placeholder: "exact" },
+    {
+      ...oneOf("type", "Resource type", "resourceType", types),
+      options: Object.fromEntries(types.map((type) => [type, type])),
+    },
+  ]);
   const ownerId = query?.get("owner") ?? "";
   const resourceType = query?.get("type") ?? "";
   const filter = { ...(ownerId && { ownerId }), ...(resourceType && { resourceType }), ...owner };
@@ -66,11 +76,20 @@ export function Authorizations({ owner, query }: { owner?: Owner; query?: URLSea
   );
   const mayChange = (action: "UPDATE" | "DELETE", item: Authorization) =>
     !isBuiltIn(item) && may("AUTHORIZATION", action, item.authorizationKey);
-  const columns: Column<Authorization>[] = [
+  const columns: ListColumn<Authorization>[] = [
     ...(owner ? [] : [ownerColumn]),
-    { title: "Resource type", width: "22%", cell: (item) => <code>{item.resourceType}</code> },
-    { title: "Resource", width: "20%", cell: resourceOf },
-    { title: "Permissions", cell: (item) => <code>{item.permissionTypes.join(", ")}</code> },
+    {
+      title: "Resource type",
+      width: "22%",
+      cell: (item) => <code>{item.resourceType}</code>,
+      value: (item) => item.resourceType,
+    },
+    { title: "Resource", width: "20%", cell: resourceOf, value: resourceOf },
+    {
+      title: "Permissions",
+      cell: (item) => <code>{item.permissionTypes.join(", ")}</code>,
+      value: (item) => item.permissionTypes.join(", "),
+    },
     {
       title: <span class="hidden">Actions</span>,
       width: "140px",
@@ -84,34 +103,28 @@ export function Authorizations({ owner, query }: { owner?: Owner; query?: URLSea
     },
   ];
   return (
-    <section class="panel identity" aria-label="Authorizations">
-      <header>
-        {owner ? (
-          <h2>Authorizations</h2>
-        ) : (
-          <Filters ownerId={ownerId} resourceType={resourceType} />
-        )}
-        {may("AUTHORIZATION", "CREATE", "*") && !isBuiltIn(owner) && (
-          <button
-            type="button"
-            class={owner ? undefined : "primary"}
-            onClick={() => setOpen({ action: "edit", item: { ...blank, ...filter } })}
-          >
-            Create authorization
-          </button>
-        )}
-      </header>
-      <List<Authorization>
-        name="Authorizations"
-        inputs={[filter]}
-        load={(page, signal) => search(PATH, { filter, page }, signal)}
+    <>
+      <Listing<Authorization>
+        noun="authorizations"
+        heading={owner && "Authorizations"}
+        filters={owner ? undefined : filters}
+        tools={
+          may("AUTHORIZATION", "CREATE", "*") &&
+          !isBuiltIn(owner) && (
+            <button
+              type="button"
+              class={owner ? undefined : "primary"}
+              onClick={() => setOpen({ action: "edit", item: { ...blank, ...filter } })}
+            >
+              Create authorization
+            </button>
+          )
+        }
+        source={PATH}
+        query={{ filter }}
         itemKey={(item) => item.authorizationKey ?? ""}
         columns={columns}
-        empty={
-          <Empty
-            title={owner ? "No direct authorizations." : "No authorizations match this filter."}
-          />
-        }
+        empty={owner && "No direct authorizations."}
       />
       {open?.action === "edit" && <Edit item={open.item} hasOwner={!!owner} close={close} />}
       {open?.action === "show" && (
@@ -130,30 +143,6 @@ export function Authorizations({ owner, query }: { owner?: Owner; query?: URLSea
           <Facts {...open.item} />
         </Dialog>
       )}
-    </section>
-  );
-}
-
-function Filters({ ownerId, resourceType }: { ownerId: string; resourceType: string }) {
-  return (
-    <>
-      <input
-        type="search"
-        aria-label="Owner ID"
-        placeholder="Owner ID"
-        value={ownerId}
-        onInput={(event) => refine({ owner: event.currentTarget.value })}
-      />
-      <select
-        aria-label="Filter by resource type"
-        value={resourceType}
-        onChange={(event) => refine({ type: event.currentTarget.value })}
-      >
-        <option value="">All resource types</option>
-        {resourceTypes().map((type) => (
-          <option key={type}>{type}</option>
-        ))}
-      </select>
     </>
   );
 }

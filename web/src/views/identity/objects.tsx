@@ -3,11 +3,14 @@
 import { Fragment } from "preact";
 import { useState } from "preact/hooks";
 import { may, rights } from "../../access/rights.ts";
-import { call, Problem, search } from "../../api/client.ts";
+import { call, Problem } from "../../api/client.ts";
+import { containing } from "../../criteria.ts";
 import { useLoaded } from "../../live.ts";
-import { address, go, refine } from "../../router.ts";
-import { List } from "../../ui/list.tsx";
-import { Dialog, Empty, Failure, Title } from "../../ui/parts.tsx";
+import { address, go } from "../../router.ts";
+import { textColumn } from "../../ui/cells.tsx";
+import { useCriteria } from "../../ui/criteria.tsx";
+import { Listing } from "../../ui/listing.tsx";
+import { Dialog, Failure, Title } from "../../ui/parts.tsx";
 import { Authorizations } from "./authorizations.tsx";
 import {
   type Item,
@@ -25,40 +28,33 @@ import { Input, idContains, Reference } from "./parts.tsx";
 
 export function Objects({ kind, query }: { kind: Kind; query: URLSearchParams }) {
   const [isCreating, setCreating] = useState(false);
-  const text = query.get("q") ?? "";
-  const asked = { filter: idContains(kind, text.trim()), sort: [{ field: kind.id.name }] };
+  const filters = useCriteria([containing("q", kind.id.label, kind.id.name)]);
+  const text = query.get("q")?.trim() ?? "";
+  const creation = mayManage(kind, "CREATE", "*") && (
+    <button type="button" class="primary" onClick={() => setCreating(true)}>
+      Create {kind.noun}
+    </button>
+  );
   return (
-    <section class="panel identity">
-      <header>
-        <input
-          type="search"
-          aria-label="Filter"
-          placeholder={`${kind.id.label} contains`}
-          value={text}
-          onInput={(event) => refine({ q: event.currentTarget.value })}
-        />
-        {mayManage(kind, "CREATE", "*") && (
-          <button type="button" class="primary" onClick={() => setCreating(true)}>
-            Create {kind.noun}
-          </button>
-        )}
-      </header>
-      <List<Item>
-        name={`${labelOf(kind)}s`}
-        inputs={[asked]}
-        load={(page, signal) => search(`/${kind.path}`, { ...asked, page }, signal)}
+    <>
+      <Listing<Item>
+        noun={`${kind.noun}s`}
+        filters={filters}
+        tools={creation}
+        source={`/${kind.path}`}
+        query={{ filter: idContains(kind, text), sort: [{ field: kind.id.name }] }}
         itemKey={(item) => idOf(kind, item)}
         columns={[
-          { title: kind.id.label, cell: (item) => <Reference kind={kind} id={idOf(kind, item)} /> },
-          ...kind.fields.map(({ name, label }) => ({
-            title: label,
-            cell: (item: Item) => item[name] || "–",
-          })),
+          {
+            title: kind.id.label,
+            cell: (item) => <Reference kind={kind} id={idOf(kind, item)} />,
+            value: (item) => idOf(kind, item),
+          },
+          ...kind.fields.map(({ name, label }) => textColumn(label, (item: Item) => item[name])),
         ]}
-        empty={<Empty title={`No ${kind.noun}s${text && " match this filter"}.`} />}
       />
       {isCreating && <Edit kind={kind} close={() => setCreating(false)} />}
-    </section>
+    </>
   );
 }
 

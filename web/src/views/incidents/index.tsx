@@ -1,14 +1,15 @@
 // Incidents by cause: a repair begins with what is behind them.
 
 import { useMemo, useState } from "preact/hooks";
+import { type Search, search } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
 import type { Field } from "../../table.ts";
-import { Export } from "../../ui/export.tsx";
-import { Filter, Refused } from "../../ui/filter.tsx";
+import { wordFilters } from "../../ui/filter.tsx";
 import { HiddenVariables } from "../../ui/hidden-variables.tsx";
-import { counted, Empty, Failure, Title } from "../../ui/parts.tsx";
-import { faultIn, incidentFilter, incidentWords, wordsOf } from "../../words.ts";
+import { ListPanel, ListStatus } from "../../ui/listing.tsx";
+import { counted, Title } from "../../ui/parts.tsx";
+import { incidentFilter, incidentWords, wordsOf } from "../../words.ts";
 import { IncidentChart } from "../charts/incidents.tsx";
 import { useDefinitions } from "../definitions.ts";
 import { Causes } from "./causes.tsx";
@@ -48,46 +49,33 @@ const Incidents: View = ({ place }) => {
     [words, limit],
   );
   const total = data?.page.totalItems ?? 0;
-  const fault = faultIn(place.query, incidentWords);
-  if (fault)
-    return <Refused name="Incidents" fault={fault} meanings={incidentWords} known={known} />;
+  const example = "order or element:collect-money";
+  const filters = wordFilters(place, { meanings: incidentWords, known, example });
+  const list = { noun: "incidents", filters, empty: "No open incidents." };
+  const filter = incidentFilter(words, now);
+  const query: Search = { filter, sort: [{ field: "creationTime", order: "DESC" }] };
   return (
     <>
-      <Title
-        name="Incidents"
-        actions={
-          <Export<Incident>
-            name="incidents"
-            path="/incidents"
-            query={() => ({
-              filter: incidentFilter(words, now),
-              sort: [{ field: "creationTime", order: "DESC" }],
-            })}
-            fields={fields}
-          />
-        }
-      >
-        Incidents {total > 0 && <small class="total">{counted(total, "cause")}</small>}
+      <Title name="Incidents">
+        Incidents{" "}
+        {total > 0 && !filters.fault && <small class="total">{counted(total, "cause")}</small>}
       </Title>
-      <section class="panel">
-        <header>
-          <Filter meanings={incidentWords} known={known} example="order or element:collect-money" />
-        </header>
+      <ListPanel<Incident>
+        {...list}
+        exported={{
+          query,
+          fields,
+          load: (page, signal) => search("/incidents", { ...query, page }, signal),
+        }}
+      >
         <HiddenVariables words={words} />
-        <Failure error={error} />
+        <ListStatus {...list} count={data && total} error={error} />
         {data?.isMergeIncomplete && (
           <p class="inside muted">
             There are too many causes to merge all similar ones. Narrow the filter.
           </p>
         )}
         {data && total > 0 && <Causes items={data.items} words={words} now={now} />}
-        {data && total === 0 && (
-          <Empty
-            title={words.length > 0 ? "No incidents match this filter." : "No open incidents."}
-          >
-            {words.length > 0 && "Remove or change a condition."}
-          </Empty>
-        )}
         {data && data.items.length < total && (
           <p class="more">
             <button type="button" onClick={() => setLimit(limit * 4)}>
@@ -95,8 +83,8 @@ const Incidents: View = ({ place }) => {
             </button>
           </p>
         )}
-      </section>
-      <IncidentChart title="Open incidents by creation time" filter={incidentFilter(words, now)} />
+      </ListPanel>
+      {!filters.fault && <IncidentChart title="Open incidents by creation time" filter={filter} />}
     </>
   );
 };

@@ -7,6 +7,7 @@ import type { Known } from "../../offers.ts";
 import { address, go } from "../../router.ts";
 import { Failure, number } from "../../ui/parts.tsx";
 import { usePhone } from "../../ui/phone.ts";
+import { type Named, ProcessField } from "../../ui/processes.tsx";
 import { instanceFilter, instanceWords, type Word, withWords, wordsOf } from "../../words.ts";
 import { LIMIT } from "../definitions.ts";
 import { replaced, statesOf, valuesOf } from "./choices.ts";
@@ -24,12 +25,22 @@ function choose(name: string, value: string | undefined): void {
   go(address(["instances"], withWords(query, words, instanceWords)), { replace: true });
 }
 
+export function ProcessChooser({ words, known }: { words: readonly Word[]; known: Known }) {
+  const processes = (known.process ?? []).map(({ value, about }): Named => [value, about ?? ""]);
+  return (
+    <ProcessField
+      processes={processes}
+      value={valuesOf(words, "process").join(", ")}
+      change={(id) => choose("process", id)}
+    >
+      {processes.length >= LIMIT && <option disabled>For others, type process:ID</option>}
+    </ProcessField>
+  );
+}
+
 export function Choosers({ words, known }: { words: readonly Word[]; known: Known }) {
-  const processes = (known.process ?? [])
-    .map(({ value, about }) => ({ value, label: about ? `${about} (${value})` : value }))
-    .sort((one, other) => one.label.localeCompare(other.label));
   const chosen = valuesOf(words, "process").join(", ");
-  const isOne = /^[^,*?]+$/.test(chosen) && processes.length > 0;
+  const isOne = /^[^,*?]+$/.test(chosen) && !!known.process?.length;
   const isPhone = usePhone();
   const [preference, setPreference] = useState(localStorage.getItem(DIAGRAM));
   const hasDiagram = preference ? preference === "shown" : !isPhone;
@@ -41,26 +52,12 @@ export function Choosers({ words, known }: { words: readonly Word[]; known: Know
   return (
     <>
       <header class="choosers">
-        <select
-          aria-label="Process"
-          value={chosen}
-          onChange={(event) => choose("process", event.currentTarget.value)}
-        >
-          <option value="">All processes</option>
-          {chosen && !processes.some(({ value }) => value === chosen) && <option>{chosen}</option>}
-          {processes.map(({ value, label }) => (
-            <option key={value} value={value}>
-              {label}
-            </option>
-          ))}
-          {processes.length >= LIMIT && <option disabled>For others, type process:ID</option>}
-        </select>
+        <States words={words} />
         {isOne && (
           <button type="button" class="plain" onClick={toggle}>
             {hasDiagram ? "Hide" : "Show"} diagram
           </button>
         )}
-        <States words={words} />
       </header>
       {isOne && hasDiagram && <LazyDiagram key={chosen} process={chosen} words={words} />}
     </>

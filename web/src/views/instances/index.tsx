@@ -6,17 +6,17 @@ import type { Search } from "../../api/client.ts";
 import { search } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { refine } from "../../router.ts";
-import { Export } from "../../ui/export.tsx";
-import { Filter, Refused } from "../../ui/filter.tsx";
+import { wordFilters } from "../../ui/filter.tsx";
 import { HiddenVariables } from "../../ui/hidden-variables.tsx";
-import { List, type Sorting } from "../../ui/list.tsx";
-import { Empty, number, Title } from "../../ui/parts.tsx";
-import { faultIn, instanceFilter, instanceWords, type Word, wordsOf } from "../../words.ts";
+import type { Sorting } from "../../ui/list.tsx";
+import { Listing } from "../../ui/listing.tsx";
+import { number, Title } from "../../ui/parts.tsx";
+import { instanceFilter, instanceWords, type Word, wordsOf } from "../../words.ts";
 import { useDefinitions } from "../definitions.ts";
 import { type Action, Actions } from "../repair/actions.tsx";
 import { RepairDialog } from "../repair/index.tsx";
 import { SetVariable } from "../repair/variable.tsx";
-import { Choosers } from "./choosers.tsx";
+import { Choosers, ProcessChooser } from "./choosers.tsx";
 import { brief, chosen, columnsOf, roomFor, wantedBy } from "./columns.tsx";
 import { complete, INSTANCES, type Instance } from "./data.ts";
 import { Columns } from "./menu.tsx";
@@ -41,47 +41,52 @@ const Instances: View = ({ place }) => {
   const shown = columnsOf(names).map((column) =>
     isChosen ? { ...column, isMinor: false } : column,
   );
-  const load = async (page: Search["page"], signal: AbortSignal) => {
-    const found = await search<Instance>(INSTANCES, { ...query, page: page ?? {} }, signal);
+  const load = async (asked: Search, signal: AbortSignal) => {
+    const found = await search<Instance>(INSTANCES, asked, signal);
     return { ...found, items: await complete(found.items, wanted, signal) };
   };
   const mayChange = (["set", "cancel", "move", "suspend"] as const).some((one) => mayBatch(one));
-  const fault = faultIn(place.query, instanceWords);
-  if (fault)
-    return <Refused name="Instances" fault={fault} meanings={instanceWords} known={known} />;
+  const example = "order, incident or orderId=4711";
+  const filters = wordFilters(place, { meanings: instanceWords, known, example });
+  const fields = [filters.fields, <ProcessChooser key="process" words={words} known={known} />];
   return (
     <>
-      <Title
-        name="Instances"
-        actions={
-          <>
-            <Columns names={names} />
-            <Export<Instance>
-              name="instances"
-              path={INSTANCES}
-              query={() => query}
-              fields={shown.map((column) => ({
-                ...column,
-                title: column.fileTitle ?? column.title,
-              }))}
-              complete={(items, signal) => complete(items, wanted, signal)}
-            />
-          </>
-        }
-      >
+      <Title name="Instances">
         Instances{" "}
-        {total && total.count > 0 && (
+        {total && total.count > 0 && !filters.fault && (
           <small class="total">{`${number(total.count)}${total.isMore ? "+" : ""}`}</small>
         )}
       </Title>
-      <section class="panel">
-        <header>
-          <Filter
-            meanings={instanceWords}
-            known={known}
-            example="order, incident or orderId=4711"
-          />
-        </header>
+      <Listing<Instance>
+        noun="instances"
+        filters={{ ...filters, fields }}
+        tools={<Columns names={names} />}
+        source={load}
+        query={query}
+        inputs={[names]}
+        itemKey={(item) => item.processInstanceKey}
+        columns={shown}
+        fields={shown.map((column) => ({ ...column, title: column.fileTitle ?? column.title }))}
+        brief={isChosen ? undefined : brief}
+        room={isChosen ? roomFor(shown) : undefined}
+        sorting={sorting}
+        onSort={(next) => refine({ sort: `${next.order === "DESC" ? "-" : ""}${next.field}` })}
+        onTotal={(count, isMore) => setTotal({ count, isMore })}
+        selection={
+          mayChange
+            ? {
+                keys,
+                change: (next) => setSelected({ of: asked, keys: next }),
+                nameOf: (item) => `${item.processDefinitionId} ${item.processInstanceKey}`,
+              }
+            : undefined
+        }
+        hint={
+          filters.isActive
+            ? "By default, finished instances are kept for 30 days."
+            : mayOnInstances("CREATE") && <a href="/processes">Start an instance</a>
+        }
+      >
         <Choosers words={words} known={known} />
         <HiddenVariables words={words} />
         {mayChange && (
@@ -96,29 +101,7 @@ const Instances: View = ({ place }) => {
             />
           </header>
         )}
-        <List<Instance>
-          name="Process instances"
-          inputs={[asked, sorting, names]}
-          load={load}
-          itemKey={(item) => item.processInstanceKey}
-          columns={shown}
-          brief={isChosen ? undefined : brief}
-          room={isChosen ? roomFor(shown) : undefined}
-          sorting={sorting}
-          onSort={(next) => refine({ sort: `${next.order === "DESC" ? "-" : ""}${next.field}` })}
-          onTotal={(count, isMore) => setTotal({ count, isMore })}
-          selection={
-            mayChange
-              ? {
-                  keys,
-                  change: (next) => setSelected({ of: asked, keys: next }),
-                  nameOf: (item) => `${item.processDefinitionId} ${item.processInstanceKey}`,
-                }
-              : undefined
-          }
-          empty={<Nothing isFiltered={words.length > 0} />}
-        />
-      </section>
+      </Listing>
       {/* Not beside their buttons, which disappear when the list becomes empty. */}
       {dialog?.action === "set" && <SetVariable filter={dialog.filter} close={close} />}
       {dialog && dialog.action !== "set" && (
@@ -169,21 +152,6 @@ function Scope(props: {
         </button>
       )}
     </div>
-  );
-}
-
-function Nothing({ isFiltered }: { isFiltered: boolean }) {
-  if (isFiltered) {
-    return (
-      <Empty title="No instances match this filter.">
-        Remove or change a condition. By default, finished instances are kept for 30 days.
-      </Empty>
-    );
-  }
-  return (
-    <Empty title="No process instances yet.">
-      {mayOnInstances("CREATE") && <a href="/processes">Start an instance</a>}
-    </Empty>
   );
 }
 

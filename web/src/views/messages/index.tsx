@@ -1,13 +1,13 @@
 // Messages: those that were published, and the subscriptions that wait for one.
 
 import { may, mayOnInstances } from "../../access/rights.ts";
-import { call, search } from "../../api/client.ts";
+import { call } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
-import { containing, matching, oneOf, period } from "../../criteria.ts";
-import { Text } from "../../ui/cells.tsx";
-import { Filtered } from "../../ui/criteria.tsx";
-import { List } from "../../ui/list.tsx";
-import { Empty, Title } from "../../ui/parts.tsx";
+import { byProcess, containing, matching, oneOf, period } from "../../criteria.ts";
+import { textColumn, timeColumn } from "../../ui/cells.tsx";
+import { useCriteria } from "../../ui/criteria.tsx";
+import { type ListColumn, Listing } from "../../ui/listing.tsx";
+import { Title } from "../../ui/parts.tsx";
 import { Time } from "../../ui/time.tsx";
 import { SendMessage } from "../play/events.tsx";
 import { OneMessage } from "./message.tsx";
@@ -32,7 +32,7 @@ const Messages: View = ({ place: { path } }) => {
       >
         {isPublished ? "Messages" : "Open subscriptions"}
       </Title>
-      <section class="panel">{isPublished ? <Published /> : <Subscriptions />}</section>
+      {isPublished ? <Published /> : <Subscriptions />}
     </>
   );
 };
@@ -52,81 +52,69 @@ const link = (one: Message) => (
 );
 const published = (one: Message) => <Time at={one.publicationDate} />;
 
+const keyColumn: ListColumn<Message | Subscription> = {
+  title: "Correlation key",
+  cell: correlationKeyOf,
+  value: (one) => one.correlationKey,
+};
+
 function Published() {
-  const sort = [{ field: "publicationDate", order: "DESC" as const }];
+  const filters = useCriteria(ofMessages);
   return (
-    <Filtered criteria={ofMessages}>
-      {(filter, isFiltered) => (
-        <List<Message>
-          name="Published messages"
-          inputs={[filter]}
-          load={(page, signal) => search("/messages", { filter, sort, page }, signal)}
-          itemKey={(one) => one.messageKey}
-          columns={[
-            { title: "Name", cell: link },
-            { title: "Correlation key", cell: correlationKeyOf },
-            { title: "State", width: "140px", cell: stateOf },
-            {
-              title: "Message ID",
-              width: "15%",
-              isMinor: true,
-              cell: (one) => <Text of={one.messageId} />,
-            },
-            { title: "Published", width: "140px", cell: published },
-            { title: "Expiry", width: "140px", cell: (one) => <Time at={one.expirationDate} /> },
-          ]}
-          brief={(one) => [link(one), stateOf(one), correlationKeyOf(one), published(one)]}
-          empty={
-            <Empty title={isFiltered ? "No message matches the filter." : "No messages yet."} />
-          }
-        />
-      )}
-    </Filtered>
+    <Listing<Message>
+      noun="messages"
+      filters={filters}
+      source="/messages"
+      query={{ filter: filters.filter, sort: [{ field: "publicationDate", order: "DESC" }] }}
+      itemKey={(one) => one.messageKey}
+      columns={[
+        { title: "Name", cell: link, value: (one) => one.name },
+        keyColumn,
+        { title: "State", width: "140px", cell: stateOf, value: (one) => one.state.toLowerCase() },
+        {
+          ...textColumn<Message>("Message ID", (one) => one.messageId),
+          width: "15%",
+          isMinor: true,
+        },
+        timeColumn("Published", (one) => one.publicationDate),
+        timeColumn("Expiry", (one) => one.expirationDate),
+      ]}
+      brief={(one) => [link(one), stateOf(one), correlationKeyOf(one), published(one)]}
+    />
   );
 }
 
-const ofSubscriptions = [
-  containing("name", "Name", "messageName"),
-  byCorrelationKey,
-  matching("process", "Process ID", "processDefinitionId"),
-];
+const ofSubscriptions = [containing("name", "Name", "messageName"), byCorrelationKey, byProcess];
 
 const since = (one: Subscription) => <Time at={one.lastUpdatedDate} />;
 
 function Subscriptions() {
-  const sort = [{ field: "lastUpdatedDate", order: "DESC" }];
+  const filters = useCriteria(ofSubscriptions);
   return (
-    <Filtered criteria={ofSubscriptions}>
-      {(filter, isFiltered) => (
-        <List<Subscription>
-          name="Open subscriptions"
-          inputs={[filter]}
-          load={(page, signal) =>
-            call("POST", "/message-subscriptions/search?open=true", {
-              body: { filter, sort, page },
-              signal,
-            })
-          }
-          itemKey={(one) => one.messageSubscriptionKey}
-          columns={[
-            { title: "Name", cell: (one) => <Text of={one.messageName} /> },
-            { title: "Correlation key", cell: correlationKeyOf },
-            { title: "Process", cell: (one) => <Text of={processOf(one)} /> },
-            { title: "Element", isMinor: true, cell: (one) => <Text of={one.elementId} /> },
-            { title: "Instance", width: "158px", cell: subscriberOf },
-            { title: "Since", width: "140px", cell: since },
-          ]}
-          brief={(one) => [one.messageName, subscriberOf(one), correlationKeyOf(one), since(one)]}
-          empty={
-            <Empty
-              title={
-                isFiltered ? "No subscription matches the filter." : "Nothing waits for a message."
-              }
-            />
-          }
-        />
-      )}
-    </Filtered>
+    <Listing<Subscription>
+      noun="subscriptions"
+      filters={filters}
+      source={(body, signal) =>
+        call("POST", "/message-subscriptions/search?open=true", { body, signal })
+      }
+      query={{ filter: filters.filter, sort: [{ field: "lastUpdatedDate", order: "DESC" }] }}
+      itemKey={(one) => one.messageSubscriptionKey}
+      columns={[
+        textColumn("Name", (one) => one.messageName),
+        keyColumn,
+        textColumn("Process", processOf),
+        { ...textColumn<Subscription>("Element", (one) => one.elementId), isMinor: true },
+        {
+          title: "Instance",
+          width: "158px",
+          cell: subscriberOf,
+          value: (one) => one.processInstanceKey,
+        },
+        timeColumn("Since", (one) => one.lastUpdatedDate),
+      ]}
+      brief={(one) => [one.messageName, subscriberOf(one), correlationKeyOf(one), since(one)]}
+      empty="Nothing waits for a message."
+    />
   );
 }
 

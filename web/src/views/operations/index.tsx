@@ -1,12 +1,12 @@
 // Batch operations: what was changed for many at once, by whom, and how far it is.
 
-import { search } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { refine } from "../../router.ts";
 import type { Field } from "../../table.ts";
-import { Export } from "../../ui/export.tsx";
-import { type Column, List } from "../../ui/list.tsx";
-import { Empty, number, Title } from "../../ui/parts.tsx";
+import { textColumn } from "../../ui/cells.tsx";
+import type { Column } from "../../ui/list.tsx";
+import { Listing } from "../../ui/listing.tsx";
+import { number, Title } from "../../ui/parts.tsx";
 import { Ago } from "../../ui/time.tsx";
 import { failuresOf, nameOf, OPERATIONS, type Operation } from "./data.ts";
 import { Description } from "./description.tsx";
@@ -17,11 +17,6 @@ import { OperationState, Progress } from "./state.tsx";
 /** The width in pixels that the columns need. */
 const ROOM = 1000;
 
-function textColumn(title: string, value: (item: Operation) => string | null | undefined) {
-  const cell = (item: Operation) => <span title={value(item) ?? ""}>{value(item) || "–"}</span>;
-  return { title, value, cell };
-}
-
 const columns: (Column<Operation> & Field<Operation>)[] = [
   {
     title: "Operation",
@@ -29,7 +24,10 @@ const columns: (Column<Operation> & Field<Operation>)[] = [
     cell: (item) => <a href={`/operations/${item.batchOperationKey}`}>{nameOf(item)}</a>,
     value: (item) => nameOf(item),
   },
-  { ...textColumn("Process", (item) => item.processDefinitionIds?.join(", ")), width: "130px" },
+  {
+    ...textColumn("Process", (item: Operation) => item.processDefinitionIds?.join(", ")),
+    width: "130px",
+  },
   {
     title: "Filter",
     isMinor: true,
@@ -56,7 +54,7 @@ const columns: (Column<Operation> & Field<Operation>)[] = [
     cell: (item) => number(failuresOf(item)),
     value: failuresOf,
   },
-  { ...textColumn("User", (item) => item.actorId), width: "100px" },
+  { ...textColumn("User", (item: Operation) => item.actorId), width: "100px" },
   {
     title: "Started",
     width: "116px",
@@ -74,36 +72,24 @@ const Operations: View = ({ place }) => {
   const sorting = { field: "startDate", order: isAscending ? "ASC" : "DESC" } as const;
   return (
     <>
-      <Title
-        actions={
-          <Export<Operation>
-            name="operations"
-            path={OPERATIONS}
-            query={() => ({ sort: [sorting] })}
-            fields={[...columns, { title: "Key", value: (item) => item.batchOperationKey }]}
-          />
+      <Title>Batch operations</Title>
+      <Listing<Operation>
+        noun="batch operations"
+        source={OPERATIONS}
+        query={{ sort: [sorting] }}
+        itemKey={(item) => item.batchOperationKey}
+        columns={columns}
+        fields={[...columns, { title: "Key", value: (item) => item.batchOperationKey }]}
+        room={ROOM}
+        sorting={sorting}
+        onSort={({ order }) => refine({ sort: order === "ASC" ? "startDate" : undefined })}
+        hint={
+          <>
+            Retries, cancellations, moves and migrations of <a href="/instances">instances</a> are
+            listed here, with their results.
+          </>
         }
-      >
-        Batch operations
-      </Title>
-      <section class="panel">
-        <List<Operation>
-          name="Batch operations"
-          inputs={[sorting]}
-          load={(page, signal) => search(OPERATIONS, { sort: [sorting], page }, signal)}
-          itemKey={(item) => item.batchOperationKey}
-          columns={columns}
-          room={ROOM}
-          sorting={sorting}
-          onSort={({ order }) => refine({ sort: order === "ASC" ? "startDate" : undefined })}
-          empty={
-            <Empty title="No batch operations yet.">
-              Retries, cancellations, moves and migrations of <a href="/instances">instances</a> are
-              listed here, with their results.
-            </Empty>
-          }
-        />
-      </section>
+      />
     </>
   );
 };

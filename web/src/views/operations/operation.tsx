@@ -47,7 +47,7 @@ export function OneOperation({ of }: { of: string }) {
     <>
       <Title
         name={title}
-        trail={<a href="/operations">Operations</a>}
+        trail={<a href="/operations">Batch operations</a>}
         actions={operation && <Actions operation={operation} reload={loaded.reload} />}
       >
         {title} {operation && <OperationState operation={operation} />}

@@ -6,10 +6,11 @@ import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
 import { address } from "../../router.ts";
 import type { Field } from "../../table.ts";
-import { Export } from "../../ui/export.tsx";
-import { type Column, List } from "../../ui/list.tsx";
-import { Empty, Failure, Title } from "../../ui/parts.tsx";
-import { latestVersions, NameFilter } from "../latest-versions.tsx";
+import type { Column } from "../../ui/list.tsx";
+import { Listing } from "../../ui/listing.tsx";
+import { Failure, Title } from "../../ui/parts.tsx";
+import { DeployButton } from "../deploy/button.tsx";
+import { useLatestVersions } from "../latest-versions.tsx";
 import { Count, openStates } from "./count.tsx";
 import { type Definition, nameOf, type Running } from "./data.ts";
 import { Process } from "./process.tsx";
@@ -23,7 +24,7 @@ const Processes: View = ({ place }) => {
 const DEFINITIONS = "/process-definitions";
 
 function All({ query }: { query: URLSearchParams }) {
-  const { latest, list } = latestVersions<Definition>(query, DEFINITIONS, "processDefinitionId");
+  const list = useLatestVersions<Definition>(query, DEFINITIONS, "processDefinitionId");
   const running = useLoaded(async (signal) => {
     const body = { page: { limit: 10_000 } };
     const path = "/process-definitions/statistics/process-instances";
@@ -63,53 +64,24 @@ function All({ query }: { query: URLSearchParams }) {
   ];
   return (
     <>
-      <Title
-        actions={
-          <>
-            {/* The numbers come apart from the list, and the file has them, too. */}
-            {running.data && (
-              <Export<Definition>
-                name="processes"
-                path={DEFINITIONS}
-                query={() => latest}
-                fields={columns}
-              />
-            )}
-            {mayOpen("deploy") && (
-              <a class="button" href="/deploy">
-                Deploy
-              </a>
-            )}
-          </>
-        }
-      >
-        Processes
-      </Title>
+      <Title actions={<DeployButton />}>Processes</Title>
       <Failure error={running.error} />
-      <section class="panel">
-        <header>
-          <NameFilter query={query} />
-        </header>
-        <List<Definition>
-          name="Processes"
-          {...list}
-          itemKey={(item) => item.processDefinitionKey}
-          columns={columns}
-          empty={
-            <Empty
-              title={
-                query.has("q") ? "No process matches the filter." : "No process is deployed yet."
-              }
-            >
-              {mayOpen("deploy") && (
-                <p>
-                  Drop a BPMN file anywhere on this page, or <a href="/deploy">choose one</a>.
-                </p>
-              )}
-            </Empty>
-          }
-        />
-      </section>
+      <Listing<Definition>
+        noun="processes"
+        {...list}
+        itemKey={(item) => item.processDefinitionKey}
+        columns={columns}
+        // The numbers come apart from the list, and the file has them, too.
+        fields={!!running.data && columns}
+        empty="No process is deployed yet."
+        hint={
+          mayOpen("deploy") && (
+            <p>
+              Drop a BPMN file anywhere on this page, or <a href="/deploy">choose one</a>.
+            </p>
+          )
+        }
+      />
     </>
   );
 }

@@ -11,7 +11,7 @@ import { withDocuments } from "../../form/upload.ts";
 import { changes } from "../../form/values.ts";
 import { useLoaded } from "../../live.ts";
 import type { Values } from "../../ui/form.tsx";
-import { Failure } from "../../ui/parts.tsx";
+import { Failure, Loading } from "../../ui/parts.tsx";
 import { useTenantOf } from "../../ui/tenant.tsx";
 import { Ago } from "../../ui/time.tsx";
 import { Assignment } from "./assignment.tsx";
@@ -21,7 +21,7 @@ import { TaskDiagram } from "./diagram.tsx";
 import { type Draft, discardDraft, draftOf, saveDraft } from "./drafts.ts";
 import { Editor } from "./editor.tsx";
 import { History } from "./history.tsx";
-import { Due, FollowUp, Loading, TaskState } from "./labels.tsx";
+import { Due, FollowUp, TaskState } from "./labels.tsx";
 import { canComplete, caseOf, isEnded, nameOf, processOf, type Task } from "./task.ts";
 import { discardTypeAhead, flushTypeAhead, startTypeAhead } from "./type-ahead.ts";
 

@@ -4,9 +4,8 @@ import { mayOnInstances } from "../../access/rights.ts";
 import type { Badge } from "../../diagram.ts";
 import { useLoaded } from "../../live.ts";
 import { Diagram } from "../../ui/diagram.tsx";
-import { Failure } from "../../ui/parts.tsx";
+import { Failure, Loading } from "../../ui/parts.tsx";
 import { takenBy, xmlOf } from "../instance/data.ts";
-import { Loading } from "./labels.tsx";
 import { nameOf, type Task } from "./task.ts";
 
 const KINDS: Record<string, Badge["kind"]> = {

@@ -1,10 +1,9 @@
 // Who has done what with a task, from its audit log.
 
 import { useLoaded } from "../../live.ts";
-import { Failure } from "../../ui/parts.tsx";
+import { Failure, Loading } from "../../ui/parts.tsx";
 import { Time } from "../../ui/time.tsx";
 import { type AuditEntry, auditLog } from "./data.ts";
-import { Loading } from "./labels.tsx";
 import type { Task } from "./task.ts";
 
 const OPERATIONS: Record<string, [done: string, rejected: string]> = {

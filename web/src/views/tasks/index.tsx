@@ -4,15 +4,14 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { mayOnInstances } from "../../access/rights.ts";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
-import { address, go, refine } from "../../router.ts";
-import { Export } from "../../ui/export.tsx";
-import { counted, Empty, Failure, Title } from "../../ui/parts.tsx";
+import { address, go } from "../../router.ts";
+import { ListPanel, ListStatus } from "../../ui/listing.tsx";
+import { Empty, number, Title } from "../../ui/parts.tsx";
 import { OtherTenants } from "../../ui/tenant.tsx";
 import { type Criteria, comparator, criteriaOf, filterOf } from "./criteria.ts";
 import { exportPage, loadInbox, TASKS, TOO_MANY_JOBS } from "./data.ts";
 import { Detail } from "./detail.tsx";
-import { Filters, Sorting } from "./filters.tsx";
-import { Loading } from "./labels.tsx";
+import { Shows, useFilters } from "./filters.tsx";
 import { TaskList } from "./list.tsx";
 import { StartProcess } from "./start.tsx";
 import { canComplete, caseOf, fields, nameOf, type Task } from "./task.ts";
@@ -115,6 +114,8 @@ const Inbox: View = ({ place }) => {
     successor.current = next?.userTaskKey;
     open(next);
   };
+  const filters = useFilters(criteria, tasks, place.query.get("variables") ?? "");
+  const lacksName = criteria.show === "mine" && !criteria.user;
   return (
     <div class="tasks" data-open={selected ? "" : undefined}>
       <Title
@@ -139,30 +140,36 @@ const Inbox: View = ({ place }) => {
           </>
         }
       >
-        Tasks
+        Tasks{" "}
+        {!!inbox?.total && (
+          <small class="total">{`${number(inbox.total)}${inbox.isMore ? "+" : ""}`}</small>
+        )}
       </Title>
-      <Filters criteria={criteria} tasks={tasks} variables={place.query.get("variables") ?? ""} />
+      <ListPanel<Task>
+        noun="tasks"
+        filters={filters}
+        exported={{
+          query: { filter: filterOf(criteria) },
+          load: (page, signal) => exportPage(criteria, page, signal),
+          fields,
+        }}
+      />
       <p class="task-status" role="status">
         {status}
       </p>
       <section class="panel task-list" aria-label="Inbox" tabIndex={-1} ref={list}>
         <header>
-          <h2>
-            {inbox ? `${inbox.isMore ? "More than " : ""}${counted(inbox.total, "task")}` : "Inbox"}
-          </h2>
-          <Sorting criteria={criteria} />
-          <Export<Task>
-            name="tasks"
-            path={TASKS}
-            query={() => ({ filter: filterOf(criteria) })}
-            load={(page, signal) => exportPage(criteria, page, signal)}
-            fields={fields}
-          />
+          <Shows criteria={criteria} />
         </header>
-        <Failure error={error} />
-        {!inbox && !error && <Loading what="tasks" />}
         {inbox?.isPartial && <p class="notice">{TOO_MANY_JOBS}</p>}
-        {inbox && tasks.length === 0 && <NoTasks criteria={criteria} />}
+        <ListStatus
+          noun="tasks"
+          filters={filters}
+          count={inbox && tasks.length}
+          error={error}
+          empty="No tasks."
+          hint={lacksName && "Enter your username above to see your tasks."}
+        />
         <TaskList
           tasks={tasks}
           selected={selected}
@@ -205,20 +212,6 @@ function Name({ name, rename }: { name: string; rename: (name: string) => void }
         onChange={(event) => rename(event.currentTarget.value.trim())}
       />
     </label>
-  );
-}
-
-function NoTasks({ criteria: { show, user, process, group, text } }: { criteria: Criteria }) {
-  if (show === "mine" && !user)
-    return <Empty title="No username">Enter your username above to see your tasks.</Empty>;
-  if (!process && !group && !text)
-    return <Empty title="No tasks">The list updates automatically.</Empty>;
-  return (
-    <Empty title="No tasks match the filters">
-      <button type="button" class="plain" onClick={() => refine({ process: "", group: "", q: "" })}>
-        Clear filters
-      </button>
-    </Empty>
   );
 }
 

@@ -32,7 +32,3 @@ export function FollowUp({ task }: { task: Task }) {
     </span>
   );
 }
-
-export function Loading({ what }: { what: string }) {
-  return <p class="task-loading muted">Loading {what}…</p>;
-}

@@ -1,22 +1,23 @@
 // Pending timers, the next one first.
 
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import { mayBatch, mayOnInstances } from "../../access/rights.ts";
-import { search, type Total } from "../../api/client.ts";
+import type { Total } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
-import { byKey, containing, type Filter, matching, period } from "../../criteria.ts";
+import { byKey, byProcess, containing, period } from "../../criteria.ts";
 import { futureMoment } from "../../moments.ts";
-import { InstanceLink, Text } from "../../ui/cells.tsx";
-import { Filtered } from "../../ui/criteria.tsx";
-import { type Column, List } from "../../ui/list.tsx";
-import { Empty, number, Title } from "../../ui/parts.tsx";
-import { duration, Time } from "../../ui/time.tsx";
+import { InstanceLink, textColumn, timeColumn } from "../../ui/cells.tsx";
+import { useCriteria } from "../../ui/criteria.tsx";
+import { type ListColumn, Listing } from "../../ui/listing.tsx";
+import { number, Title } from "../../ui/parts.tsx";
+import { useProcessName } from "../../ui/processes.tsx";
+import { duration } from "../../ui/time.tsx";
 import { TIMERS, type Timer } from "./change.ts";
 import { TimerDialog, type Verb, verbs } from "./dialog.tsx";
 
 const criteria = [
   containing("name", "Timer name", "elementName"),
-  matching("process", "Process ID", "processDefinitionId"),
+  byProcess,
   byKey("instance", "Instance key", "processInstanceKey"),
   ...period("Due", "dueDate", futureMoment),
 ];
@@ -33,86 +34,62 @@ function remaining({ dueDate }: Timer) {
 const instanceOf = ({ processInstanceKey: key }: Timer) =>
   key ? <InstanceLink of={key} /> : <span class="muted">Start event</span>;
 
-const columns: Column<Timer>[] = [
-  { title: "Timer", cell: (one) => <Text of={one.elementName} /> },
-  {
-    title: "Process",
-    cell: (one) => <Text of={`${one.processDefinitionId} v${one.processDefinitionVersion}`} />,
-  },
-  { title: "Instance", width: "158px", cell: instanceOf },
-  { title: "Due", width: "140px", cell: (one) => <Time at={one.dueDate} /> },
+const firings = (one: Timer) => (one.repetitions < 0 ? "Endless" : one.repetitions);
+
+const columns = (nameOf: (process: string) => string): ListColumn<Timer>[] => [
+  textColumn("Timer", (one) => one.elementName),
+  textColumn(
+    "Process",
+    (one) => `${nameOf(one.processDefinitionId)} v${one.processDefinitionVersion}`,
+  ),
+  { title: "Instance", width: "158px", cell: instanceOf, value: (one) => one.processInstanceKey },
+  timeColumn("Due", (one) => one.dueDate),
   { title: "Remaining", width: "120px", cell: remaining },
   {
     title: "Firings left",
     width: "110px",
     isNumber: true,
     isMinor: true,
-    cell: (one) => (one.repetitions < 0 ? "Endless" : number(one.repetitions)),
+    cell: (one) => firings(one).toLocaleString(),
+    value: firings,
   },
 ];
 
-const Timers: View = () => (
-  <>
-    <Title>Timers</Title>
-    <section class="panel">
-      <Filtered criteria={criteria}>
-        {(filter, isFiltered) => (
-          <Pending key={JSON.stringify(filter)} filter={filter} isFiltered={isFiltered} />
-        )}
-      </Filtered>
-    </section>
-  </>
-);
-
-function Pending({ filter, isFiltered }: { filter: Filter; isFiltered: boolean }) {
+const Timers: View = () => {
+  const filters = useCriteria(criteria);
+  const { filter, isActive } = filters;
+  const nameOf = useProcessName();
   const [keys, setKeys] = useState(NONE);
   const [total, setTotal] = useState<Total>();
   const [verb, setVerb] = useState<Verb>();
+  // Nothing that was chosen under another filter may reach a change.
+  useLayoutEffect(() => {
+    setKeys(NONE);
+    setTotal(undefined);
+    setVerb(undefined);
+  }, [JSON.stringify(filter)]);
   const clear = () => setKeys(NONE);
   const mayChange = mayOnInstances("MODIFY");
   // Timer batches have the type and permissions of a modification.
   const mayChangeMany = mayBatch("move");
-  const size = keys.size || (isFiltered && total?.count) || 0;
+  const size = keys.size || (isActive && total?.count) || 0;
   return (
     <>
-      {mayChange && (
-        <header class="tools">
-          {size === 1 || (size > 1 && mayChangeMany) ? (
-            <div class="scope">
-              <strong>
-                {keys.size > 0
-                  ? `${number(size)} selected`
-                  : `${number(size)}${total?.isMore ? "+" : ""} found`}
-              </strong>
-              {verbs.map((one) => (
-                <button key={one} type="button" onClick={() => setVerb(one)}>
-                  {one}…
-                </button>
-              ))}
-              {keys.size > 0 && (
-                <button type="button" class="plain" onClick={clear}>
-                  Clear selection
-                </button>
-              )}
-            </div>
-          ) : (
-            <p class="muted">
-              {mayChangeMany ? "Filter or select timers" : "Select one timer"} to fire or
-              reschedule.
-            </p>
-          )}
-        </header>
-      )}
-      <List<Timer>
-        name="Timers"
-        inputs={[filter]}
+      <Title>Timers</Title>
+      <Listing<Timer>
+        noun="timers"
+        filters={filters}
+        source={TIMERS}
+        query={{ filter, sort: [{ field: "dueDate" }] }}
         refresh={REFRESH}
-        load={(page, signal) =>
-          search(TIMERS, { filter, sort: [{ field: "dueDate" }], page }, signal)
-        }
         itemKey={(one) => one.timerKey}
-        columns={columns}
-        brief={(one) => [one.elementName, remaining(one), one.processDefinitionId, instanceOf(one)]}
+        columns={columns(nameOf)}
+        brief={(one) => [
+          one.elementName,
+          remaining(one),
+          nameOf(one.processDefinitionId),
+          instanceOf(one),
+        ]}
         onTotal={(count, isMore) => setTotal({ count, isMore })}
         selection={
           mayChange
@@ -124,11 +101,38 @@ function Pending({ filter, isFiltered }: { filter: Filter; isFiltered: boolean }
               }
             : undefined
         }
-        empty={
-          <Empty title={isFiltered ? "No timer matches the filter." : "No timer is pending."} />
-        }
-      />
-      {verb && (
+        empty="No timer is pending."
+      >
+        {mayChange && (
+          <header class="tools">
+            {size === 1 || (size > 1 && mayChangeMany) ? (
+              <div class="scope">
+                <strong>
+                  {keys.size > 0
+                    ? `${number(size)} selected`
+                    : `${number(size)}${total?.isMore ? "+" : ""} found`}
+                </strong>
+                {verbs.map((one) => (
+                  <button key={one} type="button" onClick={() => setVerb(one)}>
+                    {one}…
+                  </button>
+                ))}
+                {keys.size > 0 && (
+                  <button type="button" class="plain" onClick={clear}>
+                    Clear selection
+                  </button>
+                )}
+              </div>
+            ) : (
+              <p class="muted">
+                {mayChangeMany ? "Filter or select timers" : "Select one timer"} to fire or
+                reschedule.
+              </p>
+            )}
+          </header>
+        )}
+      </Listing>
+      {verb && !filters.fault && (
         <TimerDialog
           verb={verb}
           filter={keys.size > 0 ? { timerKey: { $in: [...keys] } } : filter}
@@ -138,6 +142,6 @@ function Pending({ filter, isFiltered }: { filter: Filter; isFiltered: boolean }
       )}
     </>
   );
-}
+};
 
 export const timersView = { timers: Timers };

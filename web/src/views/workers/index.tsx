@@ -4,10 +4,11 @@ import { useState } from "preact/hooks";
 import type { View } from "../../app.tsx";
 import { containing } from "../../criteria.ts";
 import { refine } from "../../router.ts";
-import { Text } from "../../ui/cells.tsx";
-import { Filtered } from "../../ui/criteria.tsx";
-import { type Column, List, type Sorting } from "../../ui/list.tsx";
-import { Empty, number, Title } from "../../ui/parts.tsx";
+import { textColumn } from "../../ui/cells.tsx";
+import { useCriteria } from "../../ui/criteria.tsx";
+import type { Sorting } from "../../ui/list.tsx";
+import { type ListColumn, Listing } from "../../ui/listing.tsx";
+import { number, Title } from "../../ui/parts.tsx";
 import { Ago } from "../../ui/time.tsx";
 import { type JobType, jobTypes, pageOf, REFRESH } from "./data.ts";
 import { OneJobType } from "./job-type.tsx";
@@ -29,44 +30,54 @@ const counts = (title: string, name: "waiting" | "activated" | "withIncident") =
   title,
   width: "96px",
   isNumber: true,
+  value: (item: JobType) => item[name],
   cell: (item: JobType) => (
     <span class={item[name] ? undefined : "muted"}>{number(item[name])}</span>
   ),
 });
 
-const columns: Column<JobType>[] = [
-  { title: "Job type", field: "jobType", cell: link },
+const lastRequest = (item: JobType) =>
+  item.pollers
+    .map((one) => one.lastSeen)
+    .sort()
+    .at(-1);
+const backoffOf = (item: JobType) => item.retryBackoff && describeBackoff(item.retryBackoff);
+
+const columns: ListColumn<JobType>[] = [
+  { title: "Job type", field: "jobType", cell: link, value: (item) => item.jobType },
   { title: "State", width: "132px", cell: status },
   { ...counts("Waiting", "waiting"), field: "waiting" },
-  { title: "Oldest", width: "110px", field: "oldestWaitingTime", cell: oldest },
+  {
+    title: "Oldest",
+    width: "110px",
+    field: "oldestWaitingTime",
+    isTime: true,
+    cell: oldest,
+    value: (item) => item.oldestWaitingTime,
+  },
   { ...counts("Activated", "activated"), field: "activated" },
   { ...counts("Incidents", "withIncident"), isMinor: true },
-  { title: "Workers", width: "12%", cell: (item) => <Text of={workersOf(item)} /> },
+  { ...textColumn("Workers", workersOf), width: "12%" },
   {
     title: "Last request",
     width: "110px",
     isMinor: true,
-    cell: (item) => (
-      <Ago
-        at={item.pollers
-          .map((one) => one.lastSeen)
-          .sort()
-          .at(-1)}
-      />
-    ),
+    isTime: true,
+    cell: (item) => <Ago at={lastRequest(item)} />,
+    value: lastRequest,
   },
-  {
-    title: "Back-off",
-    width: "10%",
-    isMinor: true,
-    cell: (item) => <Text of={item.retryBackoff && describeBackoff(item.retryBackoff)} />,
-  },
+  { ...textColumn("Back-off", backoffOf), width: "10%", isMinor: true },
 ];
 
 const Workers: View = ({ place: { query } }) => {
-  const [warnings, setWarnings] = useState<string[]>();
   const type = query.get("type");
   if (type) return <OneJobType key={type} type={type} phase={query.get("phase") ?? "WAITING"} />;
+  return <All query={query} />;
+};
+
+function All({ query }: { query: URLSearchParams }) {
+  const [warnings, setWarnings] = useState<string[]>();
+  const filters = useCriteria(criteria, ["sort", "order"]);
   const field = query.get("sort");
   const sort: Sorting[] = field
     ? [{ field, order: query.get("order") === "ASC" ? "ASC" : "DESC" }]
@@ -75,39 +86,30 @@ const Workers: View = ({ place: { query } }) => {
     <>
       <Title>Workers</Title>
       <Warnings of={warnings} />
-      <section class="panel">
-        <Filtered criteria={criteria} others={["sort", "order"]}>
-          {(filter, isFiltered) => (
-            <List<JobType>
-              name="Job types"
-              inputs={[filter, sort]}
-              refresh={REFRESH}
-              load={async (page, signal) => {
-                const found = await jobTypes({ filter, sort, page }, signal);
-                setWarnings(found.warnings);
-                return found;
-              }}
-              itemKey={(item) => `${item.tenantId} ${item.jobType}`}
-              columns={columns}
-              brief={(item) => [
-                link(item),
-                status(item),
-                `${number(item.waiting)} waiting · ${number(item.activated)} activated`,
-                oldest(item),
-              ]}
-              sorting={sort[0]}
-              onSort={(next) => refine({ sort: next.field, order: next.order })}
-              empty={
-                <Empty title={isFiltered ? "No job type matches the filter." : "No job types yet."}>
-                  A type is listed if it has open jobs, a back-off, or a worker in the last hour.
-                </Empty>
-              }
-            />
-          )}
-        </Filtered>
-      </section>
+      <Listing<JobType>
+        noun="job types"
+        filters={filters}
+        source={async (asked, signal) => {
+          const found = await jobTypes(asked, signal);
+          setWarnings(found.warnings);
+          return found;
+        }}
+        query={{ filter: filters.filter, sort }}
+        refresh={REFRESH}
+        itemKey={(item) => `${item.tenantId} ${item.jobType}`}
+        columns={columns}
+        brief={(item) => [
+          link(item),
+          status(item),
+          `${number(item.waiting)} waiting · ${number(item.activated)} activated`,
+          oldest(item),
+        ]}
+        sorting={sort[0]}
+        onSort={(next) => refine({ sort: next.field, order: next.order })}
+        hint="A type is listed if it has open jobs, a back-off, or a worker in the last hour."
+      />
     </>
   );
-};
+}
 
 export const workersView = { workers: Workers };
