@@ -10,6 +10,7 @@ import NavigatedViewer from "bpmn-js/lib/NavigatedViewer";
 import { Camera, type Canvas, type Shape } from "./diagram/camera.ts";
 import { layout } from "./diagram/layout.ts";
 import { type ModelElement, readModel } from "./diagram/model.ts";
+import { keepWordsWhole, type TextRenderer } from "./diagram/text.ts";
 import { type Kind, shapes } from "./ui/shapes.ts";
 
 export type { ModelElement } from "./diagram/model.ts";
@@ -81,6 +82,8 @@ export async function draw(
       defaultLabelColor: "var(--diagram-text)",
     },
   } as object);
+  const part = <T>(name: string) => viewer.get(name as never) as T;
+  keepWordsWhole(part<TextRenderer>("textRenderer"));
   viewer.on("shape.add", removeColours);
   viewer.on("connection.add", removeColours);
   try {
@@ -90,7 +93,6 @@ export async function draw(
     viewer.destroy();
     throw error;
   }
-  const part = <T>(name: string) => viewer.get(name as never) as T;
   const canvas = part<Canvas>("canvas");
   const registry = part<Registry>("elementRegistry");
   const overlays = part<Overlays>("overlays");

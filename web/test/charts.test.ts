@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { contains, viewbox } from "../src/diagram/viewport.ts";
 import { covering, DAY, periods, rangeOf } from "../src/views/charts/periods.ts";
 import { byElement, heatMap, metrics } from "../src/views/processes/heat.ts";
 
@@ -40,17 +39,4 @@ test("the heat map includes waiting tokens and leaves subprocesses out of its sc
     [1, 0.25, 0],
     [0.25, 1, 0],
   ]);
-});
-
-test("a large model fills the frame wherever its token is", () => {
-  const model = { x: -100, y: 50, width: 5000, height: 3000 };
-  const withMargin = { x: -150, y: 0, width: 5100, height: 3100 };
-  for (const x of [-100, 2000, 4800]) {
-    for (const y of [50, 1500, 2970]) {
-      const token = { x, y, width: 100, height: 80 };
-      const view = viewbox(model, { width: 1200, height: 400 }, token, 0.6);
-      assert.ok(contains(view, token) && contains(withMargin, view), `${x}, ${y}`);
-    }
-  }
-  assert.ok(contains(viewbox(model, { width: 350, height: 200 }, undefined, 0), model));
 });

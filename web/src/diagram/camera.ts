@@ -1,13 +1,6 @@
-// Positions a diagram in its frame. The view follows its target until the user pans or zooms.
+// Positions a diagram in its frame. It shows the whole model until the user pans or zooms.
 
-import {
-  type Box,
-  contains,
-  preferredHeight,
-  READABLE_SCALE,
-  type Size,
-  viewbox,
-} from "./viewport.ts";
+import { type Box, contains, preferredHeight, type Size, viewbox } from "./viewport.ts";
 
 /** The parts of bpmn-js that the console uses. */
 export interface Shape extends Box {
@@ -20,7 +13,7 @@ export interface Shape extends Box {
 }
 
 export interface Canvas {
-  zoom: (scale?: number) => number;
+  zoom: (scale?: number, fixed?: { x: number; y: number }) => number;
   viewbox: (box?: Box | false) => Box & { inner: Box };
   scroll: (delta: { dx: number; dy: number }) => void;
   resized: () => void;
@@ -42,7 +35,6 @@ function boundsOf(shape: Shape): Box {
 export class Camera {
   readonly #canvas: Canvas;
   readonly #container: HTMLElement;
-  #minScale = READABLE_SCALE;
   #target: Shape | undefined;
   /** Whether the user has chosen the view. */
   #isManual = false;
@@ -71,7 +63,7 @@ export class Camera {
     if (!this.#isManual) this.#frame();
   }
 
-  /** Keeps a shape in view, unless the user has chosen the view. */
+  /** Shows the plane of a shape, unless the user has chosen the view. */
   follow(shape: Shape | undefined): void {
     if (this.#isManual || (shape && shape === this.#target)) return;
     this.#target = shape ?? this.#target;
@@ -96,13 +88,25 @@ export class Camera {
   /** Zooms in (1) or out (-1), or fits the whole model (0). */
   zoom(direction: -1 | 0 | 1): void {
     if (direction === 0) {
-      this.#minScale = 0;
       this.#isManual = false;
       this.#frame();
-    } else this.#canvas.zoom(Math.min(4, Math.max(0.1, this.#canvas.zoom() * 1.3 ** direction)));
+      return;
+    }
+    const before = this.#canvas.zoom();
+    const after = Math.min(4, Math.max(Math.min(before, 0.1), before * 1.3 ** direction));
+    this.#canvas.zoom(after, this.#targetInFrame(before));
   }
 
-  /** Frames the target, after switching to the plane of `enter`. */
+  /** Zooming leaves the target where it is, so that it leads to the token of a large model. */
+  #targetInFrame(scale: number) {
+    const target = this.#target && this.isOnPlane(this.#target) && boundsOf(this.#target);
+    const view = this.#canvas.viewbox();
+    if (!target || !contains(view, target)) return undefined;
+    const [x, y] = [target.x + target.width / 2, target.y + target.height / 2];
+    return { x: (x - view.x) * scale, y: (y - view.y) * scale };
+  }
+
+  /** Fits the model, after switching to the plane of `enter`. */
   #frame(enter?: Shape): void {
     const canvas = this.#canvas;
     this.#isMoving = true;
@@ -112,9 +116,7 @@ export class Camera {
     const { width } = canvas.getSize();
     if (width > 0 && model.width > 0) {
       this.#container.style.setProperty("--preferred-height", `${preferredHeight(model, width)}px`);
-      const target = this.#target;
-      const focus = target && this.isOnPlane(target) ? boundsOf(target) : undefined;
-      canvas.viewbox(viewbox(model, canvas.getSize(), focus, this.#minScale));
+      canvas.viewbox(viewbox(model, canvas.getSize()));
     }
     this.#isMoving = false;
   }

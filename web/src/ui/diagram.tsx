@@ -25,6 +25,8 @@ export function Diagram(props: {
   label: string;
   /** Prefers showing the whole model to following a token. */
   isOverview?: boolean;
+  /** Whether the marks are still on their way. */
+  isLoading?: boolean;
   /** Shown in the toolbar. */
   children?: ComponentChildren;
 }) {
@@ -103,6 +105,7 @@ export function Diagram(props: {
       </div>
       <div class="diagram" ref={place} />
       {!drawn && !error && <p class="drawing-soon muted">Loading the diagram…</p>}
+      {drawn && props.isLoading && <p class="tokens-soon muted">Loading tokens…</p>}
       <Failure error={error} />
     </div>
   );

@@ -61,7 +61,7 @@ test("migrating an instance keeps its due dates", async () => {
     assert.equal(await page.getByLabel("Target of Deadline").inputValue(), "late2");
     await warnsOfRestart(page);
     await page.getByRole("dialog").getByRole("button", { name: "Migrate" }).click();
-    await page.getByRole("link", { name: `${id} version 2` }).waitFor();
+    await page.getByRole("link", { name: "Version 2", exact: true }).waitFor();
   });
   assert.deepEqual(await dueDates(instance), before);
 });

@@ -27,12 +27,13 @@ async function boxOf(page: Page, selector: string) {
   return box;
 }
 
-test("the diagram has the full width and follows the token", async () => {
+test("the diagram opens whole, and zooms towards the token", async () => {
   const id = `wide-${Date.now()}`;
   const steps = Array.from({ length: 24 }, (_, step) => `${id}-${step}`);
   await deploy({ "wide.bpmn": process(id, steps) });
   await withPage(`/instances/${await start(id, { amount: 5 })}`, async (page) => {
-    await inView(page, `${id}-0`);
+    await inView(page, "start");
+    await inView(page, "end");
     const frame = await boxOf(page, ".diagram");
     assert.ok(frame.width > 1150);
     assert.ok((await boxOf(page, '[data-element-id="start"]')).x - frame.x < 50, "no empty margin");
@@ -58,8 +59,32 @@ test("the diagram has the full width and follows the token", async () => {
     await page.setViewportSize({ width: 390, height: 844 });
     await inView(page, `${id}-23`);
     await fitsScreen(page);
+    const whole = await boxOf(page, `[data-element-id="${id}-23"]`);
+    for (let step = 0; step < 4; step++)
+      await page.getByRole("button", { name: "Zoom in" }).click();
+    await inView(page, `${id}-23`);
+    assert.ok((await boxOf(page, `[data-element-id="${id}-23"]`)).width > 2 * whole.width);
     await page.getByRole("button", { name: "Fit" }).click();
     await inView(page, "start");
+  });
+});
+
+test("a tall model and its incident fit a laptop, with whole words", async () => {
+  const id = `tall-${Date.now()}`;
+  const model = process(id, [id, "last"])
+    .replace('name="last"', 'name="Kreditwürdigkeitsprüfung starten"')
+    .replace(/(bpmnElement="end"><dc:Bounds x="\d+") y="\d+"/, '$1 y="900"');
+  await deploy({ "tall.bpmn": model });
+  const instance = await start(id);
+  await failJobs(id, "the ladder is too short");
+  await withPage(`/instances/${instance}`, async (page) => {
+    await page.setViewportSize({ width: 1366, height: 660 });
+    await inView(page, "start");
+    await inView(page, "end");
+    const lines = await page.locator('[data-element-id="last"] tspan').allTextContents();
+    assert.deepEqual(lines, ["Kreditwürdigkeitsprüfung", "starten"]);
+    const message = await boxOf(page, ".troubles .message");
+    assert.ok(message.y + message.height < 660, "the message needs no scrolling");
   });
 });
 

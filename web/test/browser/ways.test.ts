@@ -49,7 +49,7 @@ test("by keyboard, an instance goes on in the next version", async () => {
     await page.getByText(/Migrates: /).waitFor();
     await tabTo(page, page.getByRole("dialog").getByRole("button", { name: "Migrate" }));
     await page.keyboard.press("Enter");
-    await page.getByRole("link", { name: `${id} version 2` }).waitFor();
+    await page.getByRole("link", { name: "Version 2", exact: true }).waitFor();
   });
 });
 

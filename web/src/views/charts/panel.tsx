@@ -5,7 +5,7 @@ import type { Chart, ChartData } from "../../chart.ts";
 import { useLoaded } from "../../live.ts";
 import { Head } from "../../ui/head.tsx";
 import { loadPart } from "../../ui/part.ts";
-import { Failure, number } from "../../ui/parts.tsx";
+import { Failure, Loading, number } from "../../ui/parts.tsx";
 import { duration } from "../../ui/time.tsx";
 import { type Filter, REFRESH } from "./data.ts";
 import { type Period, periods } from "./periods.ts";
@@ -59,6 +59,7 @@ export function ChartPanel(props: {
       </header>
       <Failure error={error} />
       <div class="chart-body">
+        {!data && !error && <Loading what="the chart" />}
         {data && (isTable ? <Table data={data} /> : <Bars data={data} />)}
       </div>
     </section>

@@ -6,7 +6,7 @@ import { useRef, useState } from "preact/hooks";
 import type { ModelElement } from "../../diagram.ts";
 import { useLoaded } from "../../live.ts";
 import { address, type Place } from "../../router.ts";
-import { Empty, Failure } from "../../ui/parts.tsx";
+import { Empty, Failure, Loading } from "../../ui/parts.tsx";
 import type { Kind } from "../../ui/shapes.ts";
 import { InstanceState, Shape } from "../../ui/state.tsx";
 import { duration, exact, Time } from "../../ui/time.tsx";
@@ -102,6 +102,7 @@ export function Elements(props: {
         </div>
       </header>
       <Failure error={error} />
+      {!root && !error && <Loading what="the history" />}
       {root && root.rows.length === 0 && <Empty title={nothing[choice.show]} />}
       {root && root.rows.length > 0 && <Axis length={lengthOf(instance, now)} />}
       <div role="group" aria-labelledby="elements" onKeyDown={walk}>

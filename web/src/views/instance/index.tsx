@@ -8,7 +8,7 @@ import type { ModelElement } from "../../diagram.ts";
 import { useLoaded } from "../../live.ts";
 import { address, type Place, refine } from "../../router.ts";
 import { Diagram } from "../../ui/diagram.tsx";
-import { Copy, Failure, Title } from "../../ui/parts.tsx";
+import { Copy, Failure, Loading, Title } from "../../ui/parts.tsx";
 import { InstanceState } from "../../ui/state.tsx";
 import { useTenantOf } from "../../ui/tenant.tsx";
 import { Time } from "../../ui/time.tsx";
@@ -47,6 +47,7 @@ function Page({ instance: key, place }: { instance: string; place: Place }) {
       <>
         <Title name="Instance">Instance {key}</Title>
         <Failure error={loaded.error} />
+        {!loaded.error && <Loading what="the instance" />}
       </>
     );
   }
@@ -102,6 +103,7 @@ function Shown({ instance, place }: { instance: Data; place: Place }) {
             xml={xml.data}
             process={instance.processDefinitionId}
             marks={marks}
+            isLoading={!overview.data && !overview.error}
             taken={overview.data?.taken ?? []}
             selected={selected}
             onSelect={(element) => {
@@ -114,6 +116,7 @@ function Shown({ instance, place }: { instance: Data; place: Place }) {
             <About instance={instance} />
           </Diagram>
         )}
+        {!xml.data && !xml.error && <Loading what="the diagram" />}
         {xml.error && (
           <div class="inside">
             <About instance={instance} />
@@ -176,9 +179,7 @@ function Head({ instance, open }: { instance: Data; open: (what: Open) => void }
   );
   const trail = (
     <>
-      <a href={address(["processes", id], { version: String(version) })}>
-        {instance.processDefinitionName || id} version {version}
-      </a>
+      <a href={address(["processes", id], { version: String(version) })}>Version {version}</a>
       {callers.data?.map((caller) => (
         <span key={caller.processInstanceKey}>
           {" "}

@@ -5,7 +5,7 @@ import type { ModelElement } from "../../diagram.ts";
 import { searchUpTo } from "../../form/sources.ts";
 import { useLoaded } from "../../live.ts";
 import { Diagram } from "../../ui/diagram.tsx";
-import { Empty, Failure } from "../../ui/parts.tsx";
+import { Empty, Failure, Loading } from "../../ui/parts.tsx";
 import type { Word } from "../../words.ts";
 import type { Definition } from "../definitions.ts";
 import { tokensOf } from "../instance/counts.ts";
@@ -50,12 +50,13 @@ export function FilterDiagram(props: {
   const error = versions.error ?? xml.error ?? tokens.error;
   if (error) return <Failure error={error} />;
   if (versions.data && !shown) return <Empty title="This process or version was not found." />;
-  if (!shown || !xml.data) return <p class="empty">Loading the diagram…</p>;
+  if (!shown || !xml.data) return <Loading what="the diagram" />;
   return (
     <Diagram
       xml={xml.data}
       process={process}
       marks={marks}
+      isLoading={!tokens.data}
       isOverview
       selected={valuesOf(words, "element")[0] ?? valuesOf(words, "waiting")[0]}
       onSelect={(element) => choose("element", element)}
