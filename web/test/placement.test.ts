@@ -33,18 +33,18 @@ test("members are grouped by zone, whatever their ids", () => {
 
 test("the grid shows the roles and the rest of the plan", () => {
   assert.deepEqual(drawn(changing), [
-    "V− ↓ L . messages",
-    "L− + . V instances",
-    ". . V V inactive",
+    "F− ↓ L . messages",
+    "L− + . F instances",
+    ". . F F inactive",
     ". + . + planned",
   ]);
   const kinds = legend(toGrid(changing, reports(changing)));
-  assert.equal(kinds.map((cell) => describeCell(cell).symbol).join(" "), "L V ↓ + L− V−");
+  assert.equal(kinds.map((cell) => describeCell(cell).symbol).join(" "), "L F ↓ + L− F−");
 });
 
 test("a cancelled change promises nothing after its current step", () => {
   const state = withChange({ isCancelled: true });
-  assert.deepEqual(drawn(state), ["V ↓ L . messages", "L . . V instances", ". . V V inactive"]);
+  assert.deepEqual(drawn(state), ["F ↓ L . messages", "L . . F instances", ". . F F inactive"]);
   assert.deepEqual(toGrid(state, reports(state)).rows.map(isChanging), [true, false, true]);
   assert.equal(listSteps(state.pendingChange, true)[2]?.status, "cancelled");
 });
@@ -53,12 +53,12 @@ test("a forced change removes the replicas of a broker that is down", () => {
   const steps = [step("PARTITION_FORCE_RECONFIGURE", { partitionId: 2, brokers: [3] })];
   const state = withChange({ steps, completedSteps: 0 });
   const brokers = reports(state).map((one) => ({ ...one, isConnected: one.nodeId !== 1 }));
-  assert.deepEqual(drawn(state, brokers).slice(0, 2), ["V! ↓ L . messages", "V!− . . V instances"]);
+  assert.deepEqual(drawn(state, brokers).slice(0, 2), ["F! ↓ L . messages", "F!− . . F instances"]);
 });
 
 test("a voter that its broker does not run is down", () => {
   const brokers = reports(changing).map((one) => ({ ...one, partitions: [] }));
-  assert.equal(drawn({ ...changing, pendingChange: null }, brokers)[0], "V! ↓ V! . messages");
+  assert.equal(drawn({ ...changing, pendingChange: null }, brokers)[0], "F! ↓ F! . messages");
 });
 
 test("a broker that is about to join has a column, and is not spare", () => {

@@ -4,11 +4,17 @@ import { call } from "./client.ts";
 
 interface Topology {
   partitionsCount: number;
+  replicationFactor: number;
   brokers: { partitions: { partitionId: number; role: string }[] }[];
 }
 
-export async function leaderlessPartitions(signal: AbortSignal): Promise<number[]> {
-  const topology = await call<Topology>("GET", "/topology", { signal, staysOnPage: true });
+export const topology = (signal: AbortSignal) =>
+  call<Topology>("GET", "/topology", { signal, staysOnPage: true });
+
+export const leaderlessPartitions = async (signal: AbortSignal) =>
+  leaderlessIn(await topology(signal));
+
+export function leaderlessIn(topology: Topology): number[] {
   const leaders = topology.brokers
     .flatMap(({ partitions }) => partitions)
     .filter(({ role }) => role === "leader");

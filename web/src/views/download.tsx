@@ -3,6 +3,7 @@
 import { useState } from "preact/hooks";
 import { DEFAULT_TENANT, selectedTenant } from "../access/tenant.ts";
 import { mayOpen } from "../access/views.ts";
+import { onThisCluster } from "../command.ts";
 import { save } from "../ui/export.tsx";
 import { Copy, Dialog } from "../ui/parts.tsx";
 
@@ -23,7 +24,9 @@ export function Download(props: { name: string; extension: Extension; text: stri
   const [isOpen, setOpen] = useState(false);
   const file = fileName(props.name, extension);
   const tenant = selectedTenant() ?? DEFAULT_TENANT;
-  const command = `skep deploy${tenant === DEFAULT_TENANT ? "" : ` --tenant ${tenant}`} --watch ${file}`;
+  const command = onThisCluster(
+    `skep deploy${tenant === DEFAULT_TENANT ? "" : ` --tenant ${tenant}`} --watch ${file}`,
+  );
   return (
     <>
       <button type="button" disabled={!text} onClick={() => setOpen(true)}>

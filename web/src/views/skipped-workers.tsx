@@ -4,6 +4,7 @@ import { may, rights, rightsVersion } from "../access/rights.ts";
 import { selectedTenant } from "../access/tenant.ts";
 import { mayOpen } from "../access/views.ts";
 import { call } from "../api/client.ts";
+import { onThisCluster } from "../command.ts";
 import { useLoaded } from "../live.ts";
 import { address } from "../router.ts";
 import { Head } from "../ui/head.tsx";
@@ -91,7 +92,8 @@ export function SkippedWorkers({ process }: { process?: string }) {
       </table>
       {items.length > SHOWN && (
         <p class="more">
-          <code>skep identity skipped-workers</code> lists {number(items.length - SHOWN)} more.
+          <code>{onThisCluster("skep identity skipped-workers")}</code> lists{" "}
+          {number(items.length - SHOWN)} more.
         </p>
       )}
     </section>

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Page } from "playwright-core";
 import type { Recovery } from "../../src/views/backups/data.ts";
-import { healthy, withPage } from "./page.ts";
+import { address, healthy, withPage } from "./page.ts";
 
 const HOUR = 3_600_000;
 const now = Date.now();
@@ -60,7 +60,7 @@ test("a damaged backup is offered for repair, not for a restore", async () => {
   await withPage("/deploy", async (page) => {
     await script(page, {}, true);
     await page.goto("/backups?backup=2");
-    const entry = page.locator("details", { hasText: "Backup 2" });
+    const entry = page.locator(".timeline > li", { hasText: "Backup 2" });
     await entry.getByText("skep backup verify 2 --repair").waitFor();
     assert.match(await entry.innerText(), /Damaged/);
     await entry.getByText("skep backup delete 2").waitFor();
@@ -86,11 +86,12 @@ test("continuous backup shows its range, and a restore that can be undone", asyn
     });
     await page.goto("/backups");
     assert.equal(await figure(page, "Work at risk").innerText(), "None");
+    await page.getByText("A total loss now would cost nothing.").waitFor();
     await figure(page, "Next backup").locator("time").waitFor();
     await page.getByText("Timeline 1 is restorable from").waitFor();
     await page.getByRole("slider", { name: /current/ }).press("Shift+ArrowLeft");
-    const command = await page.locator(".command code").innerText();
-    assert.equal(command, `skep restore cluster --timeline=1 --to=${chosen}`);
+    const command = await page.locator(".plan .command code").innerText();
+    assert.equal(command, `skep restore cluster --timeline=1 --to=${chosen} --address ${address}`);
     await page.getByText("skep restore undo").waitFor();
     assert.doesNotMatch(await page.getByRole("main").innerText(), /data director/);
   });

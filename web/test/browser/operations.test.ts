@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { healthy, picture, withPage } from "./page.ts";
+import { address, healthy, picture, withPage } from "./page.ts";
 
 test("a backup is taken, and tells how to go back to it", async () => {
   await withPage("/backups", async (page) => {
@@ -8,15 +8,11 @@ test("a backup is taken, and tells how to go back to it", async () => {
     const id = await page.getByLabel(/Backup ID/).inputValue();
     await page.keyboard.press("Enter");
     const backup = page.getByRole("listitem").filter({ hasText: new RegExp(`Backup ${id}\\b`) });
-    await backup.locator("summary").getByText("Complete").waitFor();
-    await backup.locator("summary").press("Enter");
-    await page.getByText(`skep restore cluster --backupId=${id}`).waitFor();
     await backup.getByRole("button", { name: "Verify" }).click();
     await backup.getByText("Verification passed").waitFor();
-    await backup
-      .locator("summary")
-      .getByText(/^verified/)
-      .waitFor();
+    await backup.getByText(/^verified/).waitFor();
+    await backup.getByRole("button", { name: "Details" }).press("Enter");
+    await page.getByText(`skep restore cluster --backupId=${id} --address ${address}`).waitFor();
     await picture(page, "backup");
   });
 });

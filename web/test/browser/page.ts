@@ -33,9 +33,8 @@ before(async () => {
 });
 after(() => browser?.close());
 
-/** Selects the verdict on a healthy cluster, whose machine may have a nearly full disk. */
-export const healthy =
-  ':text("Cluster is healthy"), [aria-label="Cluster problems"] > :only-child:text("nearly full")';
+/** Selects the verdict on a cluster that serves. */
+export const healthy = '[aria-label="Verdict"] :text-is("Serves")';
 
 export interface Options {
   colours?: "light" | "dark";

@@ -11,7 +11,7 @@ test("a change is drawn, and the page works without the layout", async () => {
     );
     await page.goto("/cluster");
     const placement = page.getByRole("region", { name: "Placement" });
-    const name = "1 Instances, messages Voter, to be removed Learner Leader";
+    const name = "1 Instances, messages Follower, to be removed Learner Leader";
     await placement.getByRole("row", { name }).waitFor();
     await page.locator("[aria-current=step]").getByText("300 MB of 1.2 GB received").waitFor();
     await page.getByText("skep cluster scale --add 6").waitFor();

@@ -36,7 +36,7 @@ test("a restore is previewed, an instance restored, and a problem named", async 
     }
     const broker = page.getByRole("region", { name: "Broker 0" });
     await broker.waitFor();
-    assert.equal(await page.getByText("Cluster is healthy").count(), 0);
+    await page.getByRole("region", { name: "Verdict" }).getByText(json.problem).waitFor();
     await page.route("**/v2/brokers", (route) => route.abort());
     await broker.waitFor({ state: "detached" });
   });

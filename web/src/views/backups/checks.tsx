@@ -3,7 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { isReadOnly, may } from "../../access/rights.ts";
 import { call } from "../../api/client.ts";
-import { useLoaded } from "../../live.ts";
+import { type Loaded, useLoaded } from "../../live.ts";
 import { Dialog, Failure } from "../../ui/parts.tsx";
 import { State } from "../../ui/state.tsx";
 import { Ago } from "../../ui/time.tsx";
@@ -24,18 +24,23 @@ interface Check {
   detail: string | null;
 }
 
-/** `changed` is called when a check has ended, which may change the state of the backup. */
-export function Checks(props: { id: string; isRestorable: boolean; changed: () => void }) {
-  const { id, isRestorable, changed } = props;
-  const {
-    data = [],
-    error,
-    reload,
-  } = useLoaded(
+/** The recent checks of all backups. */
+export const useChecks = () =>
+  useLoaded(
     async (signal) => (isReadOnly() ? [] : call<Check[]>("GET", "/backups/checks", { signal })),
     [],
     { live: false, every: EVERY },
   );
+
+/** `changed` is called when a check has ended, which may change the state of the backup. */
+export function Checks(props: {
+  id: string;
+  checks: Loaded<Check[]>;
+  isRestorable: boolean;
+  changed: () => void;
+}) {
+  const { id, isRestorable, changed } = props;
+  const { data = [], reload } = props.checks;
   const [refusal, setRefusal] = useState<Error>();
   const [isConfirming, setConfirming] = useState(false);
   const own = data.filter((check) => check.backupId === id);
@@ -53,23 +58,23 @@ export function Checks(props: { id: string; isRestorable: boolean; changed: () =
   return (
     <>
       <div class="backup-checks">
-        <div>
-          {may("BACKUP", "CREATE", "*") && (
-            <button
-              type="button"
-              disabled={isRunning}
-              onClick={() => start("verification").catch(setRefusal)}
-            >
-              Verify
-            </button>
-          )}
-          {isRestorable && may("BACKUP", "RESTORE", "*") && (
-            <button type="button" disabled={isRunning} onClick={() => setConfirming(true)}>
-              Rehearse…
-            </button>
-          )}
-        </div>
-        <Failure error={refusal ?? error} />
+        {may("BACKUP", "CREATE", "*") && (
+          <button
+            type="button"
+            disabled={isRunning}
+            onClick={() => start("verification").catch(setRefusal)}
+          >
+            Verify
+          </button>
+        )}
+        {isRestorable && may("BACKUP", "RESTORE", "*") && (
+          <button type="button" disabled={isRunning} onClick={() => setConfirming(true)}>
+            Rehearse…
+          </button>
+        )}
+      </div>
+      <div class="check-results">
+        <Failure error={refusal} />
         {own.map((check) => (
           <Result key={check.kind} {...check} />
         ))}

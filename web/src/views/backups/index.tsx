@@ -1,29 +1,31 @@
 // The Backups page: the recovery status, the timelines and the list of backups.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { isReadOnly, may } from "../../access/rights.ts";
+import { may } from "../../access/rights.ts";
 import { call } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
+import { onThisCluster } from "../../command.ts";
 import { useLoaded } from "../../live.ts";
 import { moment } from "../../moments.ts";
 import { refine } from "../../router.ts";
 import { bytes } from "../../ui/bytes.ts";
+import { Command } from "../../ui/command.tsx";
 import { Head } from "../../ui/head.tsx";
-import { Dialog, Empty, Failure, Title } from "../../ui/parts.tsx";
+import { Dialog, Empty, Failure, Loading, Title } from "../../ui/parts.tsx";
 import { type Kind, State } from "../../ui/state.tsx";
 import { Ago, Time } from "../../ui/time.tsx";
-import { Checks } from "./checks.tsx";
+import { Summary, useCluster, useRecovery } from "../cluster/summary.tsx";
+import { Checks, useChecks } from "./checks.tsx";
 import {
   asOperator,
   type Backup,
   backupProblems,
   listBackups,
   type Part,
-  recoveryStatus,
   repairCommand,
 } from "./data.ts";
 import { type Base, extended, type History } from "./history.ts";
-import { Command, RestorePreview } from "./preview.tsx";
+import { RestorePreview } from "./preview.tsx";
 import { BackupProblems, Status } from "./status.tsx";
 import { DEFAULT_PERIOD, Timelines } from "./timelines.tsx";
 
@@ -63,12 +65,9 @@ function useChange(value: string | undefined, react: () => void): void {
 const Backups: View = ({ place }) => {
   const period = place.query.get("since") ?? DEFAULT_PERIOD;
   const backups = useLoaded(listBackups, [], { pause: LIST_PAUSE, every: STATUS_EVERY });
-  // Only the primary knows which work is at risk.
-  const recovery = useLoaded(
-    async (signal) => (isReadOnly() ? undefined : recoveryStatus(signal)),
-    [isReadOnly()],
-    { live: false, every: STATUS_EVERY },
-  );
+  const recovery = useRecovery(STATUS_EVERY);
+  const cluster = useCluster(recovery);
+  const checks = useChecks();
   const history = useLoaded((signal) => readHistory(period, signal), [period], {
     live: false,
     every: HISTORY_EVERY,
@@ -78,12 +77,12 @@ const Backups: View = ({ place }) => {
     history.reload();
   });
   useChange(
-    recovery.data && `${recovery.data.timeline} ${recovery.data.restorable}`,
+    recovery.data ? `${recovery.data.timeline} ${recovery.data.restorable}` : undefined,
     history.reload,
   );
   const [isTaking, setTaking] = useState(false);
   // After a failed request, the previous result may no longer be true.
-  const status = recovery.error ? undefined : recovery.data;
+  const status = recovery.error ? undefined : (recovery.data ?? undefined);
   const all = (!backups.error && backups.data) || [];
   const bases = new Map(history.data?.backups.map((base) => [base.backupId, base]));
   const chosen = place.query.get("backup");
@@ -101,8 +100,12 @@ const Backups: View = ({ place }) => {
       >
         Backups
       </Title>
-      <BackupProblems problems={backupProblems(status, all)} />
-      <Failure error={backups.error ?? recovery.error} />
+      <Summary {...cluster} />
+      <BackupProblems
+        problems={backupProblems(status, all)}
+        told={cluster.verdict?.advice?.cause}
+      />
+      <Failure error={backups.error ?? recovery.error ?? cluster.error ?? checks.error} />
       {status && <Status status={status} />}
       {all.length > 0 && (
         <Timelines
@@ -112,6 +115,7 @@ const Backups: View = ({ place }) => {
           query={place.query}
         />
       )}
+      {!backups.error && !backups.data && <Loading what="backups" />}
       {!backups.error && backups.data?.length === 0 && (
         <section class="panel">
           <Empty title="There is no backup yet.">
@@ -126,6 +130,7 @@ const Backups: View = ({ place }) => {
             backup={backup}
             base={bases.get(backup.backupId)}
             isOpen={chosen === backup.backupId}
+            checks={checks}
             changed={backups.reload}
           />
         ))}
@@ -145,22 +150,20 @@ function Entry(props: {
   backup: Backup;
   base: Base | undefined;
   isOpen: boolean;
+  checks: ReturnType<typeof useChecks>;
   changed: () => void;
 }) {
-  const { backup, base, isOpen, changed } = props;
+  const { backup, base, isOpen, checks, changed } = props;
   const isDamaged = backup.sound === false || base?.damaged === true;
   const isRestorable = backup.state === "COMPLETED" && !isDamaged;
   const [kind, word]: [Kind, string] = isDamaged
     ? ["stuck", "Damaged"]
     : (states[backup.state] ?? ["waiting", backup.state]);
-  const toggle = (event: Event) => {
-    const open = (event.currentTarget as HTMLDetailsElement).open;
-    if (open !== isOpen) refine({ backup: open ? backup.backupId : undefined });
-  };
+  const id = backup.backupId;
   return (
     <li data-kind={kind}>
-      <details class="panel" open={isOpen} onToggle={toggle}>
-        <summary>
+      <div class="panel">
+        <div class="backup-row">
           <strong>
             <Time at={takenAt(backup)} />
           </strong>
@@ -175,19 +178,25 @@ function Entry(props: {
             Backup {backup.backupId}
             {base && `, timeline ${base.timeline}`}
           </span>
-        </summary>
-        <div class="inside work">
-          {backup.failureReason && <Failure error={new Error(backup.failureReason)} />}
-          {backup.state === "COMPLETED" && isOpen && (
-            <Checks id={backup.backupId} isRestorable={isRestorable} changed={changed} />
-          )}
-          {(isDamaged || backup.indexDamaged) && (
-            <Repair id={backup.backupId} isRestorable={isRestorable} />
-          )}
-          {isRestorable && isOpen && <RestorePreview target={{ backupId: backup.backupId }} />}
-          <Parts parts={backup.details} />
+          {backup.state === "COMPLETED" && <Checks {...{ id, checks, isRestorable, changed }} />}
+          <button
+            type="button"
+            class="dropdown"
+            aria-expanded={isOpen}
+            onClick={() => refine({ backup: isOpen ? undefined : id })}
+          >
+            Details
+          </button>
         </div>
-      </details>
+        {isOpen && (
+          <div class="inside work">
+            {backup.failureReason && <Failure error={new Error(backup.failureReason)} />}
+            {(isDamaged || backup.indexDamaged) && <Repair id={id} isRestorable={isRestorable} />}
+            {isRestorable && <RestorePreview target={{ backupId: id }} />}
+            <Parts parts={backup.details} />
+          </div>
+        )}
+      </div>
     </li>
   );
 }
@@ -215,7 +224,7 @@ function Repair({ id, isRestorable }: { id: string; isRestorable: boolean }) {
       <p>
         If the repair finds no copy, put the objects that it names back from an off-site copy and
         verify again. Otherwise take a new backup, and then delete this one with{" "}
-        <code>skep backup delete {id}</code>.
+        <code>{onThisCluster(`skep backup delete ${id}`)}</code>.
       </p>
     </div>
   );

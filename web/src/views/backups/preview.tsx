@@ -1,9 +1,11 @@
 // What a restore would give, and its command. The console itself cannot restore a cluster.
 
 import { call } from "../../api/client.ts";
+import { onThisCluster } from "../../command.ts";
 import { useLoaded } from "../../live.ts";
 import { bytes } from "../../ui/bytes.ts";
-import { Copy, Failure } from "../../ui/parts.tsx";
+import { Command } from "../../ui/command.tsx";
+import { Failure } from "../../ui/parts.tsx";
 import { duration, exact } from "../../ui/time.tsx";
 import { iso } from "./history.ts";
 
@@ -16,15 +18,6 @@ interface Plan {
   newestMs: number;
   gap: string | null;
   notes: string[];
-}
-
-export function Command({ text }: { text: string }) {
-  return (
-    <p class="command">
-      <code>{text}</code>
-      <Copy text={text} />
-    </p>
-  );
 }
 
 /** `target` is the query of the route: a `backupId`, or `to` and `timeline`. */
@@ -56,9 +49,10 @@ function Planned({ plan }: { plan: Plan }) {
         <dt>Source</dt>
         <dd>
           Backup {plan.baseBackupId}
-          {plan.appliesArchive && " and the log archive"}: {bytes(plan.readBytes)}, without the
-          search index
+          {plan.appliesArchive && " and the log archive"}
         </dd>
+        <dt>To read</dt>
+        <dd>{bytes(plan.readBytes)}, plus the backup's search index</dd>
         <dt>Not restored</dt>
         <dd>
           All later work
@@ -72,8 +66,8 @@ function Planned({ plan }: { plan: Plan }) {
       {plan.gap && <p class="notice">The chosen time cannot be reached: {plan.gap}</p>}
       <div>
         <p>
-          This command restores the running cluster after a confirmation. It keeps the present data,
-          and <code>skep restore undo</code> returns to it.
+          This command restores this cluster while it runs, after a confirmation. It keeps the
+          present data, and <code>{onThisCluster("skep restore undo")}</code> returns to it.
         </p>
         <Command text={`skep restore cluster ${point}`} />
         <p class="muted">

@@ -10,12 +10,20 @@ import { iso } from "./history.ts";
 /** Milliseconds between requests for the schedule. */
 const EVERY = 60_000;
 
-export function BackupProblems(props: { problems: string[] | undefined; hasLink?: boolean }) {
-  if (!props.problems?.length) return null;
+/** `told` is the cause that the verdict names, with its command. */
+export function BackupProblems(props: {
+  problems: string[] | undefined;
+  told?: string | undefined;
+  hasLink?: boolean;
+}) {
+  const { told } = props;
+  const isTold = told && props.problems?.[0] === `${told.replace(/\.$/, "")}.`;
+  const problems = props.problems?.slice(isTold ? 1 : 0);
+  if (!problems?.length) return null;
   return (
     <section class="problem" aria-label="Backup problems">
       <strong>Backups need attention</strong>
-      {props.problems.map((problem) => (
+      {problems.map((problem) => (
         <p key={problem}>{problem}</p>
       ))}
       {props.hasLink && <a href="/backups">Open Backups</a>}

@@ -136,7 +136,7 @@ function presentCell(
 
 const ROLES = {
   leader: { symbol: "L", word: "Leader" },
-  voter: { symbol: "V", word: "Voter" },
+  voter: { symbol: "F", word: "Follower" },
   learner: { symbol: "↓", word: "Learner" },
   planned: { symbol: "+", word: "To be added" },
 };

@@ -43,26 +43,45 @@ export interface Broker {
   partitions: Replica[];
 }
 
-/** Conditions with a section of their own. */
-const SHOWN_ELSEWHERE = ["BACKUP", "EXPORTER_FAILING"];
+/** Conditions that the page has its own words for. */
+const SHOWN_ELSEWHERE = ["BACKUP", "EXPORTER_FAILING", "JOBS_WAITING", "NO_LEADER"];
 /** A disk with less than this share left needs somebody. */
 export const LITTLE_DISK = 0.1;
 
-function describeConditions(broker: Broker, severities: Condition["severity"][]): string[] {
-  return (broker.conditions ?? [])
-    .filter(
-      ({ code, severity }) => severities.includes(severity) && !SHOWN_ELSEWHERE.includes(code),
-    )
-    .map(({ cause, remedy }) => `Broker ${broker.nodeId}: ${cause}. ${remedy}`);
+/** Each cause once, with the brokers that report it, unless the verdict has `told` it. */
+function describeConditions(
+  brokers: Broker[],
+  severities: Condition["severity"][],
+  told = "",
+): string[] {
+  const absences = brokers.filter((one) => !one.isConnected).map(absenceOf);
+  const reporters = new Map<string, Set<number>>();
+  for (const { nodeId, conditions = [] } of brokers) {
+    for (const { code, severity, cause, remedy } of conditions) {
+      if (!severities.includes(severity) || SHOWN_ELSEWHERE.includes(code)) continue;
+      if (absences.includes(cause) || told.startsWith(cause)) continue;
+      const text = `${cause}. ${remedy}`;
+      reporters.set(text, (reporters.get(text) ?? new Set<number>()).add(nodeId));
+    }
+  }
+  return [...reporters].map(
+    ([text, ids]) => `${ids.size > 1 ? "Brokers" : "Broker"} ${[...ids].join(", ")}: ${text}`,
+  );
 }
+
+/** In the words of the other brokers' conditions. */
+const absenceOf = ({ nodeId }: Broker) => `Broker ${nodeId} cannot be reached`;
+
+export const lacksWorkers = (brokers: Broker[]) =>
+  brokers.some(({ conditions }) => conditions?.some(({ code }) => code === "JOBS_WAITING"));
 
 /** Conditions that leave the cluster healthy, as they do in `/actuator/health`. */
 export function notices(brokers: Broker[]): string[] {
-  return brokers.flatMap((broker) => describeConditions(broker, ["notice"]));
+  return describeConditions(brokers, ["notice"]);
 }
 
-/** What somebody has to look at, the worst first. */
-export function troubles(brokers: Broker[], state?: ClusterState): string[] {
+/** What somebody has to look at, the worst first, beside the cause that the verdict has `told`. */
+export function troubles(brokers: Broker[], state?: ClusterState, told = ""): string[] {
   const members = brokers.filter(({ nodeId }) => isMember(state, nodeId));
   const found: string[] = [];
   const partitions = new Map<number, Replica[]>();
@@ -86,7 +105,8 @@ export function troubles(brokers: Broker[], state?: ClusterState): string[] {
     }
   }
   for (const broker of brokers) {
-    if (!broker.isConnected) found.push(`Broker ${broker.nodeId} is not reachable.`);
+    const absence = absenceOf(broker);
+    if (!broker.isConnected && !told.startsWith(absence)) found.push(`${absence}.`);
     const replicas = broker.isConnected && members.includes(broker) ? broker.partitions : [];
     for (const { partitionId, health } of replicas) {
       const partition = partitionOf(state, partitionId);
@@ -94,11 +114,10 @@ export function troubles(brokers: Broker[], state?: ClusterState): string[] {
       if (health !== "healthy" && !isExpected)
         found.push(`Partition ${partitionId} is ${health} on broker ${broker.nodeId}.`);
     }
-    found.push(...describeConditions(broker, ["critical", "warning"]));
     const { diskFreeBytes: free, diskBytes: size } = broker;
     if (free != null && size && free / size < LITTLE_DISK) {
       found.push(`The disk of broker ${broker.nodeId} is nearly full: ${bytes(free)} are free.`);
     }
   }
-  return found;
+  return [...found, ...describeConditions(brokers, ["critical", "warning"], told)];
 }

@@ -1,7 +1,6 @@
 // The cluster: whether it takes work, what is behind, and what is running out.
 
-import { isReadOnly } from "../../access/rights.ts";
-import { call } from "../../api/client.ts";
+import { mayOpen } from "../../access/views.ts";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
 import { bytes } from "../../ui/bytes.ts";
@@ -12,48 +11,42 @@ import { State } from "../../ui/state.tsx";
 import { Ago, duration } from "../../ui/time.tsx";
 import { useBackupProblems } from "../backups/data.ts";
 import { BackupProblems } from "../backups/status.tsx";
-import { type Exporter, Exporters, losses } from "../exporters.tsx";
+import { Exporters, losses } from "../exporters.tsx";
 import { RunningChange } from "./change.tsx";
-import { type Broker, LITTLE_DISK, notices, type Replica, troubles } from "./health.ts";
+import {
+  type Broker,
+  LITTLE_DISK,
+  lacksWorkers,
+  notices,
+  type Replica,
+  troubles,
+} from "./health.ts";
 import { Placement, SpareBrokers } from "./placement.tsx";
-import { type ClusterState, isMember, isStarting, loadState, partitionOf } from "./state.ts";
+import { type ClusterState, isMember, isStarting, partitionOf } from "./state.ts";
+import { Summary, useCluster, useRecovery } from "./summary.tsx";
 
-/** Milliseconds between two looks: a broker that goes away writes no record. */
-const EVERY = 5000;
+/** Milliseconds between requests for the recovery status, which read the backup store. */
+const RECOVERY_EVERY = 30_000;
 
 /** With more replicas, the brokers' tables start collapsed below the placement. */
 const OPEN_REPLICAS_MAX = 48;
 
 const Cluster: View = () => {
-  const { data, error, reload } = useLoaded(
-    (signal) => call<{ items: Broker[]; exporters?: Exporter[] }>("GET", "/brokers", { signal }),
-    [],
-    { every: EVERY },
-  );
-  const layout = useLoaded(
-    async (signal) => (await Promise.all([loadState(signal), loadStyles("cluster")]))[0],
-    [],
-    { every: EVERY },
-  );
+  const cluster = useCluster(useRecovery(RECOVERY_EVERY));
+  const { brokers = [], exporters = [], error, reload } = cluster;
+  const styles = useLoaded(() => loadStyles("cluster").then(() => true), [], { live: false });
+  const state = cluster.state;
+  const told = cluster.verdict?.advice?.cause;
   const problems = useBackupProblems();
-  // After a failed request, the previous result may no longer be true.
-  const brokers = (!error && data?.items) || [];
-  const exporters = (!error && data?.exporters) || [];
-  const state = error || layout.error ? undefined : layout.data;
   const members = brokers.filter(({ nodeId }) => isMember(state, nodeId));
   const replicas = members.flatMap((one) => one.partitions);
-  const found = [...troubles(brokers, state), ...losses(exporters)];
+  const found = [...troubles(brokers, state, told), ...losses(exporters)];
   const noticed = notices(brokers);
   return (
     <>
       <Title>Cluster</Title>
-      <Failure error={error ?? layout.error} />
-      {!isReadOnly() && brokers.length > 0 && found.length === 0 && problems?.length === 0 && (
-        <p>
-          <State kind="done">Cluster is healthy</State> {counted(members.length, "broker")},{" "}
-          {counted(new Set(replicas.map((one) => one.partitionId)).size, "partition")}.
-        </p>
-      )}
+      <Summary {...cluster} />
+      <Failure error={error ?? styles.error} />
       {found.length > 0 && (
         <ul class="problem" aria-label="Cluster problems">
           {found.map((trouble) => (
@@ -68,9 +61,19 @@ const Cluster: View = () => {
           ))}
         </ul>
       )}
-      {!error && <BackupProblems problems={problems} hasLink />}
+      {lacksWorkers(brokers) && (
+        <p class="notice">
+          No worker takes the jobs of some types.{" "}
+          {mayOpen("workers") && (
+            <>
+              See <a href="/workers">Workers</a>.
+            </>
+          )}
+        </p>
+      )}
+      {!error && <BackupProblems problems={problems} told={told} hasLink />}
       {state?.pendingChange && <RunningChange change={state.pendingChange} />}
-      {state && brokers.length > 0 && <Placement state={state} brokers={brokers} />}
+      {state && styles.data && brokers.length > 0 && <Placement state={state} brokers={brokers} />}
       {state && <SpareBrokers state={state} />}
       <Exporters exporters={exporters} reload={reload} />
       {brokers.map((broker) => (
@@ -145,7 +148,7 @@ function Disk({ broker }: { broker: Broker }) {
         aria-label={`Disk of broker ${broker.nodeId}`}
       />
       <span>
-        {bytes(free)} of {bytes(size)} free
+        {bytes(size - free)} of {bytes(size)} used, {bytes(free)} free
       </span>
       <span class="muted">{own.map(([name, value]) => `${name} ${bytes(value)}`).join(" · ")}</span>
       {broker.historySince && (

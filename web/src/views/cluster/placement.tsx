@@ -2,7 +2,8 @@
 
 import { useState } from "preact/hooks";
 import { isReadOnly } from "../../access/rights.ts";
-import { Copy, counted } from "../../ui/parts.tsx";
+import { Command } from "../../ui/command.tsx";
+import { counted } from "../../ui/parts.tsx";
 import { usePhone } from "../../ui/phone.ts";
 import { LastChange } from "./change.tsx";
 import {
@@ -189,21 +190,13 @@ export function SpareBrokers({ state }: { state: ClusterState }) {
         </span>
       </header>
       <ul class="inside spare-brokers">
-        {spares.map(({ nodeId, zone }) => {
-          const command = `skep cluster scale --add ${nodeId}`;
-          return (
-            <li key={nodeId}>
-              Broker {nodeId}
-              {zone && <span class="muted">, zone {zone}</span>}
-              {!isReadOnly() && (
-                <p class="command">
-                  <code>{command}</code>
-                  <Copy text={command} />
-                </p>
-              )}
-            </li>
-          );
-        })}
+        {spares.map(({ nodeId, zone }) => (
+          <li key={nodeId}>
+            Broker {nodeId}
+            {zone && <span class="muted">, zone {zone}</span>}
+            {!isReadOnly() && <Command text={`skep cluster scale --add ${nodeId}`} />}
+          </li>
+        ))}
       </ul>
     </section>
   );

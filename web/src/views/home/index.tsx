@@ -5,6 +5,7 @@ import { isReadOnly, rights } from "../../access/rights.ts";
 import { mayOpen } from "../../access/views.ts";
 import type { Total } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
+import { onThisCluster } from "../../command.ts";
 import { useLoaded } from "../../live.ts";
 import { address } from "../../router.ts";
 import { Head } from "../../ui/head.tsx";
@@ -145,7 +146,7 @@ function Processes({ items, total: all }: Overview) {
   );
 }
 
-const commands = ["skep init expenses", "skep deploy --watch expenses/models"];
+const commands = ["skep init expenses", onThisCluster("skep deploy --watch expenses/models")];
 
 /** What to do first. */
 function Welcome({ problems }: { problems: string[] | undefined }) {

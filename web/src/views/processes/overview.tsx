@@ -54,6 +54,7 @@ export function Overview(props: {
           xml={props.xml}
           process={definition.processDefinitionId}
           marks={heat?.marks ?? marksOf(tokens.data ?? [], model)}
+          isLoading={!(metric ? durations : tokens).data && !tokens.error && !durations.error}
           isOverview
           selected={selected}
           onSelect={(element) => refine({ element })}
