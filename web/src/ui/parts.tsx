@@ -3,6 +3,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Problem } from "../api/client.ts";
+import { useFocusReturn } from "./focus.ts";
 
 /** The head of a view: where it belongs, its name, what can be done. */
 export function Title(props: {
@@ -97,6 +98,7 @@ export function Dialog(props: {
   const dialog = useRef<HTMLDialogElement>(null);
   const [error, setError] = useState<Error>();
   const [isBusy, setBusy] = useState(false);
+  useFocusReturn(dialog, () => document.activeElement);
   useEffect(() => dialog.current?.showModal(), []);
   const submit = async (event: Event) => {
     event.preventDefault();

@@ -171,3 +171,17 @@ test("timer and conditional start events start an instance by hand", async () =>
     await page.waitForURL(/instances/);
   });
 });
+
+test("a job is completed with the variable that its output mapping reads", async () => {
+  const id = newId();
+  const mapping =
+    '<zeebe:ioMapping><zeebe:output source="=total + fee" target="sum"/></zeebe:ioMapping>';
+  await deploy({
+    "mapped.bpmn": process(id, [id]).replace("<zeebe:taskDefinition", `${mapping}$&`),
+  });
+  await withPage(`/instances/${await start(id, { total: 1 })}`, async (page) => {
+    await button(page, "Complete job…").click();
+    const proposed = await page.getByLabel("Variables, as JSON").inputValue();
+    assert.deepEqual(JSON.parse(proposed), { fee: null });
+  });
+});

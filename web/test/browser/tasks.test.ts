@@ -341,7 +341,7 @@ test("the next task ignores a repeated completion, and gets early typing", async
     });
     await rows(page).first().click();
     await input.press("Control+Enter");
-    await page.getByText("Completed: Review").waitFor();
+    await page.getByText("Completed: Review").getByRole("link", { name: "LN-1" }).waitFor();
     await hasFocus(input);
     await page.keyboard.press("Control+Enter");
     await button(page, "Complete task").click({ force: true });

@@ -44,7 +44,9 @@ test("the example is deployed with one click, and played to its end", () =>
     await look("starter-task");
     await complete(page);
 
-    await page.goto(`${instance}?element=pay-out`);
+    await page.waitForURL(`**${instance}`);
+    const row = page.locator(".pick", { hasText: "Pay out" });
+    await row.click();
     await properties.getByText("The worker pays the amount").waitFor();
     await button(page, "Complete job…").waitFor();
     await look("starter-job");
@@ -52,6 +54,7 @@ test("the example is deployed with one click, and played to its end", () =>
     await page.getByLabel("Variables, as JSON").fill('{"receipt": "R-1"}');
     await button(page, "Complete job").click();
     await page.locator("h1").getByText("Completed").waitFor();
+    await row.and(page.locator(":focus")).waitFor();
     assert.equal((await variablesOf(instance.split("/")[2] ?? "")).receipt, '"R-1"');
     await page.locator(".pick", { hasText: "Paid" }).waitFor();
   }));

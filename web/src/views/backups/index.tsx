@@ -218,7 +218,8 @@ function Repair({ id, isRestorable }: { id: string; isRestorable: boolean }) {
         {isRestorable
           ? "After a restore of this backup, searches would miss ended instances."
           : "This backup cannot be restored."}{" "}
-        This command repairs it, if the store or the cluster still has the content:
+        With a broker's configuration, this command repairs it, if the store or the cluster still
+        has the content:
       </p>
       <Command text={repairCommand(id)} />
       <p>

@@ -31,6 +31,7 @@ export interface Element {
 }
 
 export interface Wait {
+  processInstanceKey?: string;
   elementInstanceKey: string;
   elementId: string;
   elementType?: string;

@@ -1,6 +1,7 @@
 // Says in words what an element waits for and what an incident asks of people. Knows no browser.
 
 import type { ModelElement } from "../../diagram.ts";
+import { address } from "../../router.ts";
 import { duration } from "../../ui/time.tsx";
 import type { Element, Incident, Job, UserTask, Wait } from "./data.ts";
 
@@ -44,7 +45,7 @@ export function awaited(
       now,
     );
   if (details.jobType === USER_TASK_JOB)
-    return ["waits for a user to complete the task", ...taskLink(details.jobKey)];
+    return ["waits for a user to complete the task", ...taskLink(wait, details.jobKey)];
   switch (details.waitStateType) {
     case "JOB":
       return job
@@ -61,7 +62,7 @@ export function awaited(
     case "TIMER":
       return awaitedTimer(details.dueDate, now);
     case "USER_TASK":
-      return [...awaitedPerson(task), ...taskLink(details.taskKey)];
+      return [...awaitedPerson(task), ...taskLink(wait, details.taskKey)];
     case "SIGNAL":
       return ["waits for signal ", { name: details.signalName ?? "?" }];
     case "CONDITION":
@@ -71,8 +72,9 @@ export function awaited(
   }
 }
 
-const taskLink = (key: string | undefined): Part[] =>
-  key ? [" · ", { href: `/tasks/${key}`, text: "Open task" }] : [];
+/** The completion of the task leads back to the instance. */
+const taskLink = ({ processInstanceKey: from }: Wait, key: string | undefined): Part[] =>
+  key ? [" · ", { href: address(["tasks", key], { from }), text: "Open task" }] : [];
 
 /** Whether this is a boundary event or an event subprocess: the element can complete without it. */
 export function isAttached({ elementId, elementType, details }: Wait): boolean {

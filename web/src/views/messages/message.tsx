@@ -132,8 +132,8 @@ function NearMatches({ messageKey }: Message) {
       <Failure error={error} />
       {!data && !error && <p class="inside muted">Loading…</p>}
       {data?.items.length === 0 && (
-        <Empty title="No subscription has a similar name or key.">
-          Check that the process is deployed, and that an instance has reached its message event.
+        <Empty title="No open subscription has a similar name or key.">
+          Those of instances that have moved on or ended are listed only if they match exactly.
         </Empty>
       )}
       {!!data?.items.length && (

@@ -3,8 +3,9 @@
 import type { ComponentChildren } from "preact";
 import { useRef, useState } from "preact/hooks";
 import type { Variables } from "../../form/values.ts";
+import { useLoaded } from "../../live.ts";
 import { JsonField, type Values } from "../../ui/form.tsx";
-import { Dialog } from "../../ui/parts.tsx";
+import { Dialog, Loading } from "../../ui/parts.tsx";
 
 interface TextField {
   label: string;
@@ -17,6 +18,8 @@ interface Properties<Name extends string> {
   /** Text fields by the names of their values in the request. */
   fields?: Record<Name, TextField>;
   send: (body: Record<Name, string> & { variables: Variables }) => Promise<unknown>;
+  /** Loads the variables that the dialog proposes. */
+  propose?: ((signal: AbortSignal) => Promise<object>) | undefined;
   /** What the command does. */
   children: ComponentChildren;
 }
@@ -40,13 +43,17 @@ function Question<Name extends string>(props: Properties<Name> & { close: () => 
     Object.fromEntries(fields.map(([name, { initial = "" }]) => [name, initial])),
   );
   const values = useRef<Values>(async () => undefined);
+  const proposal = useLoaded(async (signal) => (await props.propose?.(signal)) ?? {}, [], {
+    live: false,
+  });
+  const isReady = !props.propose || !!(proposal.data ?? proposal.error);
   const submit = async () => {
     const input = await values.current();
     if (!input) throw new Error("Correct the variables first.");
     await props.send({ ...(texts as Record<Name, string>), variables: input.variables });
   };
   return (
-    <Dialog title={label} action={label} submit={submit} close={close}>
+    <Dialog title={label} action={label} isReady={isReady} submit={submit} close={close}>
       <p>{props.children}</p>
       {fields.map(([name, field]) => (
         <label key={name} class="field">
@@ -59,7 +66,15 @@ function Question<Name extends string>(props: Properties<Name> & { close: () => 
           />
         </label>
       ))}
-      <JsonField label="Variables, as JSON" values={values} />
+      {isReady ? (
+        <JsonField
+          label="Variables, as JSON"
+          initial={JSON.stringify(proposal.data ?? {}, null, 2)}
+          values={values}
+        />
+      ) : (
+        <Loading what="variables" />
+      )}
     </Dialog>
   );
 }

@@ -107,6 +107,14 @@ export function propertiesOf(element: Element): Property[] {
   ];
 }
 
+/** The expressions of an element's output mappings. */
+export const outputsOf = (element: Element | null) =>
+  childrenOf(element, "extensionElements")
+    .flatMap((extensions) => childrenOf(extensions, "ioMapping"))
+    .flatMap((mapping) => childrenOf(mapping, "output"))
+    .map((output) => output.getAttribute("source") ?? "")
+    .filter((source) => source.startsWith("="));
+
 export interface Branch {
   id: string;
   /** Its name, if it has one, and that of its target. */

@@ -1,14 +1,20 @@
 // Does by hand what an element waits for.
 
-import { useState } from "preact/hooks";
+import type { ComponentChildren } from "preact";
+import { useRef, useState } from "preact/hooks";
 import { mayOnInstances } from "../../access/rights.ts";
 import { call } from "../../api/client.ts";
+import { modelOf } from "../../form/sources.ts";
+import { useFocusReturn } from "../../ui/focus.ts";
 import { Dialog } from "../../ui/parts.tsx";
 import type { Instance, Job, Wait } from "../instance/data.ts";
 import { USER_TASK_JOB } from "../instance/phrases.ts";
 import { TimerDialog, type Verb, verbs } from "../timers/dialog.tsx";
 import { Action } from "./action.tsx";
 import { BroadcastSignal, SendAwaitedMessage } from "./events.tsx";
+import { outputsOf } from "./model.ts";
+import { templateFor } from "./names.ts";
+import { variablesIn } from "./values.ts";
 
 export function WaitActions({
   instance,
@@ -37,8 +43,23 @@ export function WaitActions({
       job &&
       job.retries > 0 &&
       job.type !== USER_TASK_JOB &&
-      (job.backoffEndTime ? <SkipBackoff job={job} /> : <JobActions job={job} />));
-  return actions ? <div class="wait-actions">{actions}</div> : null;
+      (job.backoffEndTime ? (
+        <SkipBackoff job={job} />
+      ) : (
+        <JobActions {...{ instance, wait, job }} />
+      )));
+  return actions ? <Buttons>{actions}</Buttons> : null;
+}
+
+/** They disappear when the wait ends. The keyboard then continues at the element's row. */
+function Buttons({ children }: { children: ComponentChildren }) {
+  const box = useRef<HTMLDivElement>(null);
+  useFocusReturn(box, () => box.current?.closest("li")?.querySelector(".pick"));
+  return (
+    <div class="wait-actions" ref={box}>
+      {children}
+    </div>
+  );
 }
 
 function TimerActions({ instance, wait }: { instance: Instance; wait: Wait }) {
@@ -47,7 +68,7 @@ function TimerActions({ instance, wait }: { instance: Instance; wait: Wait }) {
   const { eventId, dueDate = 0 } = wait.details;
   const offered = verbs.filter((one) => one !== "Fire" || instance.state === "ACTIVE");
   return (
-    <div class="wait-actions">
+    <Buttons>
       {offered.map((one) => (
         <button key={one} type="button" onClick={() => setVerb(one)}>
           {one} timer…
@@ -63,7 +84,7 @@ function TimerActions({ instance, wait }: { instance: Instance; wait: Wait }) {
           close={() => setVerb(undefined)}
         />
       )}
-    </div>
+    </Buttons>
   );
 }
 
@@ -91,7 +112,24 @@ function SkipBackoff({ job }: { job: Job }) {
   );
 }
 
-function JobActions({ job }: { job: Job }) {
+/** The variables that the element's output mappings read, and that do not exist yet. */
+async function expectedBy(instance: Instance, wait: Wait, signal: AbortSignal): Promise<object> {
+  const model = await modelOf(instance.processDefinitionKey, signal);
+  const outputs = outputsOf(model.getElementById(wait.elementId));
+  if (outputs.length === 0) return {};
+  const known = await variablesIn(
+    outputs,
+    instance.processInstanceKey,
+    wait.elementInstanceKey,
+    signal,
+  );
+  return templateFor(
+    outputs,
+    known.map(({ name }) => name),
+  );
+}
+
+function JobActions({ instance, wait, job }: { instance: Instance; wait: Wait; job: Job }) {
   const post = (what: string, body: object) =>
     call("POST", `/jobs/${job.jobKey}/${what}`, { body });
   const isActivated = !!job.deadline && Date.parse(job.deadline) > Date.now();
@@ -101,7 +139,13 @@ function JobActions({ job }: { job: Job }) {
   const errorMessage = { label: "Error message" };
   return (
     <>
-      <Action label="Complete job" send={(body) => post("completion", body)}>
+      <Action
+        label="Complete job"
+        propose={
+          job.kind === "BPMN_ELEMENT" ? (signal) => expectedBy(instance, wait, signal) : undefined
+        }
+        send={(body) => post("completion", body)}
+      >
         The instance continues as if a worker had done the job.{warning}
       </Action>
       <Action

@@ -2,6 +2,7 @@
 
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { mayOnInstances } from "../../access/rights.ts";
+import { mayOpenInstance } from "../../access/views.ts";
 import type { View } from "../../app.tsx";
 import { useLoaded } from "../../live.ts";
 import { address, go } from "../../router.ts";
@@ -98,15 +99,16 @@ const Inbox: View = ({ place }) => {
       after: others.filter((other) => compare(other, task) > 0),
     };
   };
-  const [status, setStatus] = useState("");
-  const report = (what: string, task: Task) =>
-    setStatus(`${what}: ${nameOf(task)}, ${caseOf(task)}`);
+  const [status, setStatus] = useState<{ what: string; task: Task }>();
+  const report = (what: string, task: Task) => setStatus({ what, task });
   const handOver = (task: Task, assignee: string) => {
     report(`Assigned to ${assignee}`, task);
     // The user may no longer be permitted to read the task.
     if (assignee !== user.name) open();
   };
   const advance = (task: Task) => {
+    if (place.query.get("from") === task.processInstanceKey && mayOpenInstance(task))
+      return go(address(["instances", task.processInstanceKey]));
     report("Completed", task);
     const { before, after } = around(task);
     const next = [...after, ...before].find((other) => canComplete(other, user.name));
@@ -155,7 +157,7 @@ const Inbox: View = ({ place }) => {
         }}
       />
       <p class="task-status" role="status">
-        {status}
+        {status && <Confirmation {...status} />}
       </p>
       <section class="panel task-list" aria-label="Inbox" tabIndex={-1} ref={list}>
         <header>
@@ -198,6 +200,16 @@ const Inbox: View = ({ place }) => {
     </div>
   );
 };
+
+function Confirmation({ what, task }: { what: string; task: Task }) {
+  const instance = address(["instances", task.processInstanceKey]);
+  return (
+    <>
+      {what}: {nameOf(task)},{" "}
+      {mayOpenInstance(task) ? <a href={instance}>{caseOf(task)}</a> : caseOf(task)}
+    </>
+  );
+}
 
 function Name({ name, rename }: { name: string; rename: (name: string) => void }) {
   // A refresh of the list must not reset what is being typed.
