@@ -91,7 +91,9 @@ export function tabsAt(place: Place) {
   const entries = offeredMenu().flatMap(([, all]) => all);
   const found = entries.find((one) => isCurrent(one, place));
   const pages = found?.pages.filter(({ href }) => href !== DEPLOY) ?? [];
-  const here = address(place.path, { tab: place.query.get("tab") ?? "" });
+  // The query names a job type, since it can be any text.
+  const [tab, type] = ["tab", "type"].map((name) => place.query.get(name) ?? "");
+  const here = address(place.path, { tab, type });
   const current = pages.find(({ href }) => href === here);
   if (!found || !current || pages.length < 2) return undefined;
   // A message and the subscriptions that might receive it are found by the same filter.

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { mayBatch, mayOnTask, setReadOnly, setRights } from "../src/access/rights.ts";
 import { inTenant } from "../src/access/tenant.ts";
 import { mayOpen, startView } from "../src/access/views.ts";
+import { offeredMenu, tabsAt } from "../src/menu.ts";
 import { pathOf, user } from "../src/views/identity/kinds.ts";
 
 /** Each grant is `TYPE PERMISSION ID`, or has `@PROPERTY` in place of the id. */
@@ -105,4 +106,23 @@ test("a standby offers reads but no commands, whatever the caller's rights", (co
   setRights({ username: null, groups: [], roles: [], tenants: null, grants: null });
   assert.ok(!mayBatch("cancel") && !mayOpen("deploy"));
   assert.ok(["instances", "tasks", "decisions", "identity"].every(mayOpen));
+});
+
+test("a menu entry leads to its first permitted page, and has the others as tabs", () => {
+  const targets = () =>
+    offeredMenu().flatMap(([, entries]) => entries.map((entry) => entry.pages[0]?.href));
+  const tabs = (path: string, query = "") =>
+    tabsAt({ path: path.split("/"), query: new URLSearchParams(query) })?.tabs;
+  granted("COMPONENT ACCESS operate", "RESOURCE CREATE *", "CLUSTER_VARIABLE READ *");
+  assert.deepEqual(targets(), ["/deploy", "/variables"]);
+  assert.equal(tabs("variables"), undefined);
+  setRights({ username: null, groups: [], roles: [], tenants: null, grants: null });
+  assert.equal(targets().length, 11);
+  assert.deepEqual(tabs("messages", "key=B7&state=EXPIRED"), {
+    Workers: "/workers",
+    Messages: "/messages?key=B7",
+    Subscriptions: "/messages/subscriptions?key=B7",
+    Timers: "/timers",
+  });
+  assert.deepEqual([tabs("messages/7"), tabs("workers", "type=pay")], [undefined, undefined]);
 });

@@ -98,6 +98,7 @@ function Bars({ data }: { data: ChartData }) {
         </small>
       </div>
       <Failure error={library.error} />
+      {!library.data && !library.error && <Loading what="the chart" />}
       <div
         class="chart-plot"
         ref={container}

@@ -20,7 +20,7 @@ export function useFilters(criteria: Criteria, tasks: Task[], variables: string)
     .map(([order, { label }]) => [order, label]);
   const fields = (
     <>
-      <TextField name="q" label="Text" placeholder="name, ID, assignee or value" value={text} />
+      <TextField name="q" label="Text" placeholder="name, ID or value" value={text} />
       <ProcessField
         processes={deployed.length > 0 ? deployed : listed}
         value={process}
