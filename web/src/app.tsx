@@ -3,7 +3,6 @@
 import "./app.css";
 import "./shell.css";
 import "./tasks.css";
-import "./backups.css";
 import "./instance.css";
 import "./processes.css";
 import "./lists.css";
@@ -20,6 +19,7 @@ import { RightsLoader } from "./api/me.ts";
 import { listen, useLoaded } from "./live.ts";
 import { followLinks, type Place, usePlace } from "./router.ts";
 import { Shell } from "./shell.tsx";
+import { loadStyles } from "./ui/part.ts";
 import { Empty, Failure, Title } from "./ui/parts.tsx";
 import { acceptDrops } from "./views/deploy/files.ts";
 import { homeView } from "./views/home/index.tsx";
@@ -31,9 +31,11 @@ import { signInView } from "./views/sign-in.tsx";
 export type View = FunctionComponent<{ place: Place }>;
 
 /** A view that is loaded on demand, to keep the first load small. */
-function later(name: string): View {
+function later(name: string, styles?: "cluster"): View {
+  const load = async () =>
+    (await Promise.all([import("./model.tsx"), styles && loadStyles(styles)]))[0];
   return (properties) => {
-    const { data, error } = useLoaded(() => import("./model.tsx"), [], { live: false });
+    const { data, error } = useLoaded(load, [], { live: false });
     const Loaded = data?.views[name];
     return Loaded ? <Loaded {...properties} /> : <Failure error={error} />;
   };
@@ -52,8 +54,8 @@ const views: Record<string, View> = {
   tasks: later("tasks"),
   decisions: later("decisions"),
   expressions: later("expressions"),
-  backups: later("backups"),
-  cluster: later("cluster"),
+  backups: later("backups", "cluster"),
+  cluster: later("cluster", "cluster"),
   identity: later("identity"),
   forms: later("forms"),
   variables: later("variables"),

@@ -148,6 +148,13 @@ test("a broker that is down is told once, by the verdict", () => {
   assert.deepEqual(troubles(facts.brokers, facts.state), ["Broker 2 cannot be reached."]);
 });
 
+test("a condition with several brokers repeats none of them", () => {
+  const absences = ["Broker 1 cannot be reached", "Broker 2 cannot be reached"];
+  const conditions = [condition("BROKER_UNREACHABLE", absences.join(". "))];
+  const { brokers } = three({ conditions }, { isConnected: false }, { isConnected: false });
+  assert.equal(troubles(brokers).join(" "), `${absences.join(". ")}.`);
+});
+
 test("the verdict says whether the cluster serves and can lose a broker", () => {
   const catchingUp = { partitions: [{ ...replica, health: "unhealthy" as const }] };
   const cases: [Facts, boolean, boolean | undefined, string?][] = [

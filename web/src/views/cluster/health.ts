@@ -59,8 +59,10 @@ function describeConditions(
   for (const { nodeId, conditions = [] } of brokers) {
     for (const { code, severity, cause, remedy } of conditions) {
       if (!severities.includes(severity) || SHOWN_ELSEWHERE.includes(code)) continue;
-      if (absences.includes(cause) || told.startsWith(cause)) continue;
-      const text = `${cause}. ${remedy}`;
+      // A condition has a sentence for each case.
+      const cases = cause.split(". ").filter((one) => !absences.includes(one));
+      if (cases.length === 0 || told.startsWith(cause)) continue;
+      const text = `${cases.join(". ")}. ${remedy}`;
       reporters.set(text, (reporters.get(text) ?? new Set<number>()).add(nodeId));
     }
   }
@@ -96,8 +98,9 @@ export function troubles(brokers: Broker[], state?: ClusterState, told = ""): st
     // A new partition has no instances yet.
     if (partitionOf(state, id)?.isActive === false) continue;
     const leader = replicas.find((replica) => replica.role === "leader");
-    if (!leader) found.push(`Partition ${id} has no leader: its instances cannot proceed.`);
-    else if (leader.takesCommands === false) {
+    const absence = `Partition ${id} has no leader`;
+    if (!leader && !told.includes(absence)) found.push(`${absence}: its instances cannot proceed.`);
+    else if (leader?.takesCommands === false) {
       found.push(`Partition ${id} rejects commands${leader.refusal ? `: ${leader.refusal}` : "."}`);
     }
     if (leader?.exporterFailure) {
@@ -106,7 +109,7 @@ export function troubles(brokers: Broker[], state?: ClusterState, told = ""): st
   }
   for (const broker of brokers) {
     const absence = absenceOf(broker);
-    if (!broker.isConnected && !told.startsWith(absence)) found.push(`${absence}.`);
+    if (!broker.isConnected && !told.includes(absence)) found.push(`${absence}.`);
     const replicas = broker.isConnected && members.includes(broker) ? broker.partitions : [];
     for (const { partitionId, health } of replicas) {
       const partition = partitionOf(state, partitionId);

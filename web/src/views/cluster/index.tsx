@@ -2,10 +2,8 @@
 
 import { mayOpen } from "../../access/views.ts";
 import type { View } from "../../app.tsx";
-import { useLoaded } from "../../live.ts";
 import { bytes } from "../../ui/bytes.ts";
 import { Head } from "../../ui/head.tsx";
-import { loadStyles } from "../../ui/part.ts";
 import { counted, Failure, number, Title } from "../../ui/parts.tsx";
 import { State } from "../../ui/state.tsx";
 import { Ago, duration } from "../../ui/time.tsx";
@@ -33,9 +31,7 @@ const OPEN_REPLICAS_MAX = 48;
 
 const Cluster: View = () => {
   const cluster = useCluster(useRecovery(RECOVERY_EVERY));
-  const { brokers = [], exporters = [], error, reload } = cluster;
-  const styles = useLoaded(() => loadStyles("cluster").then(() => true), [], { live: false });
-  const state = cluster.state;
+  const { brokers = [], exporters = [], state, error, reload } = cluster;
   const told = cluster.verdict?.advice?.cause;
   const problems = useBackupProblems();
   const members = brokers.filter(({ nodeId }) => isMember(state, nodeId));
@@ -46,7 +42,7 @@ const Cluster: View = () => {
     <>
       <Title>Cluster</Title>
       <Summary {...cluster} />
-      <Failure error={error ?? styles.error} />
+      <Failure error={error} />
       {found.length > 0 && (
         <ul class="problem" aria-label="Cluster problems">
           {found.map((trouble) => (
@@ -73,7 +69,7 @@ const Cluster: View = () => {
       )}
       {!error && <BackupProblems problems={problems} told={told} hasLink />}
       {state?.pendingChange && <RunningChange change={state.pendingChange} />}
-      {state && styles.data && brokers.length > 0 && <Placement state={state} brokers={brokers} />}
+      {state && brokers.length > 0 && <Placement state={state} brokers={brokers} />}
       {state && <SpareBrokers state={state} />}
       <Exporters exporters={exporters} reload={reload} />
       {brokers.map((broker) => (
