@@ -20,7 +20,7 @@ test("a decision shows its table, and the rule that matched", async () => {
     await rule("small").waitFor();
     await page.getByText("Inputs and result").waitFor();
     for (const [result, shown] of [
-      ["manager", "No evaluation matches"],
+      ["manager", "No evaluations match"],
       ["NOBODY", '"nobody"'],
     ] as const) {
       await decided.getByLabel("Result").fill(result);
@@ -28,7 +28,7 @@ test("a decision shows its table, and the rule that matched", async () => {
       await decided.getByText(shown).waitFor();
     }
     await decided.getByLabel("State").selectOption("Failed");
-    await decided.getByText("No evaluation matches").waitFor();
+    await decided.getByText("No evaluations match").waitFor();
   });
 });
 

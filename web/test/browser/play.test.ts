@@ -177,7 +177,7 @@ test("a job is completed with the variable that its output mapping reads", async
   const mapping =
     '<zeebe:ioMapping><zeebe:output source="=total + fee" target="sum"/></zeebe:ioMapping>';
   await deploy({
-    "mapped.bpmn": process(id, [id]).replace("<zeebe:taskDefinition", `${mapping}$&`),
+    "mapped.bpmn": process(id, [`${id}-a`]).replace("<zeebe:taskDefinition", `${mapping}$&`),
   });
   await withPage(`/instances/${await start(id, { total: 1 })}`, async (page) => {
     await button(page, "Complete job…").click();

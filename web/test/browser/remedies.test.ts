@@ -52,7 +52,7 @@ test("a message shows its near match, and later its receiver", async () => {
     `/messages/subscriptions?name=${name}`,
     async (page) => {
       await page.getByRole("link", { name: near }).waitFor();
-      await page.getByRole("link", { name: "Published" }).click();
+      await page.getByRole("link", { name: "Messages" }).click();
       await page.getByRole("row", { name: "Buffered" }).getByRole("link", { name }).click();
       const match = page.getByRole("region", { name: "Nearest" }).getByRole("row", { name: near });
       assert.equal(await match.locator(".wrong").innerText(), "A-1");

@@ -71,12 +71,12 @@ test("the diagram opens whole, and zooms towards the token", async () => {
 
 test("a tall model and its incident fit a laptop, with whole words", async () => {
   const id = `tall-${Date.now()}`;
-  const model = process(id, [id, "last"])
+  const model = process(id, [`${id}-a`, "last"])
     .replace('name="last"', 'name="Kreditwürdigkeitsprüfung starten"')
     .replace(/(bpmnElement="end"><dc:Bounds x="\d+") y="\d+"/, '$1 y="900"');
   await deploy({ "tall.bpmn": model });
   const instance = await start(id);
-  await failJobs(id, "the ladder is too short");
+  await failJobs(`${id}-a`, "the ladder is too short");
   await withPage(`/instances/${instance}`, async (page) => {
     await page.setViewportSize({ width: 1366, height: 660 });
     await inView(page, "start");
