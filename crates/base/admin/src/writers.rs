@@ -79,6 +79,9 @@ pub struct WriterStatus {
     /// While it is not the undisputed owner: the first revision of the session that would be news.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub awaits_revision: Option<u64>,
+    /// Whether it has led an undo that the history does not record yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_undone: bool,
 }
 
 /// What a cluster remembers of its claim to a backup store. Of two, the later revision counts.

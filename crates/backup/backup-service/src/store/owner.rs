@@ -359,6 +359,7 @@ impl OwnedStore {
             evidence: self.continuity.evidence(),
             ownership,
             awaits_revision: awaits.then(|| self.settled_at() + 1),
+            has_undone: self.key().is_some() && *self.request.borrow() == Some(Request::InPlace),
         }
     }
 

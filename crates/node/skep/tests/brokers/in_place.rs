@@ -89,6 +89,25 @@ fn cluster_goes_back_under_load_and_forth_again() {
 }
 
 #[test]
+fn undo_through_a_broker_without_partitions_to_lead_is_no_fork() {
+    let cluster = Cluster::new(3, 2, 3);
+    let _brokers = cluster.start();
+    let last = &cluster.places[2];
+    deploy(last);
+    last.take_backup(1);
+    for (backup, restore) in [(2, &["cluster", "--backupId=1"][..]), (3, &["undo"])] {
+        last.skep(&[&["restore"], restore, &["--yes"]].concat());
+        cluster.places.iter().for_each(await_ready);
+        last.take_backup(backup);
+    }
+    let history = last.skep(&["backup", "timeline", "--json"]);
+    assert!(history.contains("UNDO"), "{history}");
+    assert!(!history.contains("TAKE_OVER"), "{history}");
+    let status = last.skep(&["status"]);
+    assert!(!status.contains("skep backup choose"), "{status}");
+}
+
+#[test]
 fn container_restores_an_empty_directory_and_then_runs() {
     let mut place = with_backup(1);
     place.set("ZEEBE_RESTORE", "if-empty");

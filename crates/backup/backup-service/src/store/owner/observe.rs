@@ -360,6 +360,9 @@ impl OwnedStore {
         let twin = succession
             .twin()
             .filter(|it| counts && Some(&it.log) == log.as_ref());
+        // Only the broker that has led an undo knows of it. The others would record a fork.
+        let has_undone = log.is_some() && peers.iter().flatten().any(|it| it.has_undone);
+        let request = request.or(has_undone.then_some(Request::InPlace));
 
         let facts = Facts {
             session: of_session,
