@@ -537,7 +537,7 @@ camunda:
       # Users that are created at the start, such as [{username: demo, password: secret}]. docs/guides/sign-in.md lists the keys for roles, groups, tenants, mapping rules and authorizations.
       users:
   expression:
-    # Steps after which the evaluation of an expression or decision fails, at least 10000. The partition processes no other command during an evaluation. If neither this nor the timeout is given, 50000000; if both are, the lower limit applies. The same on all brokers.
+    # Steps after which the evaluation of an expression or decision fails, at least 10000. If neither this nor the timeout is given, 50000000; if both are, the lower limit applies. The same on all brokers.
     maxSteps:
     # The same limit as a duration, as in Zeebe: each millisecond allows 10000 steps, so Zeebe's default of 5s equals Skep's default. No time is measured, so a result never depends on the load.
     timeout:

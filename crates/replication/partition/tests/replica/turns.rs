@@ -228,7 +228,10 @@ fn termination_of_an_element_that_a_token_approaches_is_refused() {
     let process = ProcessBuilder::new("p").start().timer_catch("wait", "PT1S");
     let process = process.element("scriptTask", "step", "").extension(SCRIPT);
     place.deploy(&process.end().xml());
-    let instance = place.try_create(r#"{"size":3000000}"#).unwrap();
+    let instance = match place.try_create(r#"{"size":3000000}"#).unwrap().value {
+        RecordValue::ProcessInstanceCreation(created) => Key(created.process_instance_key),
+        other => panic!("unexpected answer {other:?}"),
+    };
     let before = place.log.len();
     while place.log.len() == before {
         place.now += 500;
