@@ -59,6 +59,32 @@ pub const APIS: [Api; 3] = [
     },
 ];
 
+/// What Camunda's clients read. Each names a cluster if nothing else does.
+const CLIENT_VARIABLES: [(&str, Api); 5] = [
+    ("ZEEBE_REST_ADDRESS", APIS[0]),
+    ("CAMUNDA_CLIENT_RESTADDRESS", APIS[0]),
+    ("CAMUNDA_GRPC_ADDRESS", APIS[1]),
+    ("ZEEBE_GRPC_ADDRESS", APIS[1]),
+    ("CAMUNDA_CLIENT_GRPCADDRESS", APIS[1]),
+];
+
+/// The address that has selected the cluster, if the command has not got its own APIs' addresses.
+static SELECTED: OnceLock<Selection> = OnceLock::new();
+
+/// How a user has selected a cluster as a whole.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Selection {
+    /// With `--address`.
+    Option,
+    /// With a variable, or the address of another API.
+    Other,
+}
+
+/// `None` if the command has the defaults, or the addresses of the very APIs that it uses.
+pub fn selection() -> Option<Selection> {
+    SELECTED.get().copied()
+}
+
 /// Why addresses were not found, by the text that stands in for each.
 static UNKNOWN: OnceLock<BTreeMap<String, String>> = OnceLock::new();
 
@@ -104,6 +130,36 @@ impl Named<'_> {
         first(&|other| self.option(other.option))
             .or(general.map(any))
             .or_else(|| first(&|other| (self.variable)(other.variable)))
+            .or_else(|| {
+                CLIENT_VARIABLES.into_iter().find_map(|(name, api)| {
+                    let (address, api) = ((self.variable)(name)?, Some(api));
+                    Some(Seed { address, api })
+                })
+            })
+    }
+
+    /// Warns if an API has its address from the environment, and that of another API leads to
+    /// another cluster. It is no error, because released scripts may rely on it.
+    async fn warn_of_conflict(&self, api: Api, tls: &TlsArguments, insecure: Option<bool>) {
+        let seed = |api: Api| {
+            let address = self.option(api.option).or((self.variable)(api.variable))?;
+            let api = Some(api);
+            Some(Seed { address, api })
+        };
+        let Some(own) = seed(api).filter(|_| self.option(api.option).is_none()) else {
+            return;
+        };
+        for other in APIS.into_iter().filter(|it| it.kind != api.kind) {
+            if let Some(seed) = seed(other)
+                && own.is_foreign_to(&seed, tls, insecure).await
+            {
+                let [own, seed] = [&own, &seed].map(|it| crate::text::line(&it.address));
+                eprintln!(
+                    "warning: {}={own} is used, but the {} at {seed} belongs to another cluster. Select one with --address or {VARIABLE}",
+                    api.variable, other.name
+                );
+            }
+        }
     }
 }
 
@@ -116,20 +172,31 @@ fn variable(name: &str) -> Option<String> {
 pub async fn choose(command: &clap::Command, matches: &ArgMatches) -> Vec<(&'static str, String)> {
     let named = Named { matches, variable };
     let (mut chosen, mut unknown) = (Vec::new(), BTreeMap::new());
+    let tls = TlsArguments::from_arg_matches(matches).unwrap_or_default();
+    let insecure = match matches.try_get_one::<bool>("insecure") {
+        Ok(given) => given.copied(),
+        Err(_) => variable("ZEEBE_INSECURE_CONNECTION").and_then(|it| it.parse().ok()),
+    };
+    let find = |id: &str| command.get_arguments().find(|it| it.get_id() == id);
     for api in APIS {
-        let option = command.get_arguments().find(|it| it.get_id() == api.option);
-        let Some((option, seed)) = option.zip(named.seed(api)) else {
+        let Some(option) = find(api.option) else {
+            continue;
+        };
+        let Some(seed) = named.seed(api) else {
+            // The comparison takes time, so it is only for commands that destroy something.
+            if find("yes").is_some() {
+                named.warn_of_conflict(api, &tls, insecure).await;
+            }
             continue;
         };
         // Without a default, it only serves for hints, which a released spelling has not printed.
         if option.get_default_values().is_empty() && seed.api.is_some() {
             continue;
         }
-        let tls = TlsArguments::from_arg_matches(matches).unwrap_or_default();
-        let insecure = match matches.try_get_one::<bool>("insecure") {
-            Ok(given) => given.copied(),
-            Err(_) => variable("ZEEBE_INSECURE_CONNECTION").and_then(|it| it.parse().ok()),
-        };
+        SELECTED.get_or_init(|| match named.option(OPTION) {
+            Some(_) => Selection::Option,
+            None => Selection::Other,
+        });
         let found = seed.find(api, variable(api.variable), &tls, insecure).await;
         let address = found.unwrap_or_else(|reason| {
             let placeholder = format!("unknown://{}", api.option);
@@ -173,5 +240,7 @@ mod tests {
         assert_eq!(seed("--rest a", released), None);
         assert_eq!(seed("", all).unwrap(), VARIABLE);
         assert_eq!(seed("", other).unwrap(), "SKEP_MANAGEMENT");
+        let client = |name: &str| name.contains("_GRPC_").then(|| name.to_owned());
+        assert_eq!(seed("", client).unwrap(), "CAMUNDA_GRPC_ADDRESS");
     }
 }

@@ -162,23 +162,50 @@ pub fn command() -> Command {
     help::added(REPLACED.into_iter().fold(all, hide))
 }
 
-/// Moves a leading `--address` behind the command, and adds the verb that a noun alone means.
-pub fn complete(program: &Command, words: &mut Vec<OsString>) {
-    let leading = match words.get(1).and_then(|word| word.to_str()) {
-        Some("--address") if words.len() > 3 => 2,
-        Some(word) if word.starts_with("--address=") && words.len() > 2 => 1,
-        _ => 0,
-    };
-    let end = words.iter().position(|word| word == "--");
-    let end = end.unwrap_or(words.len());
-    if leading > 0 && leading < end {
-        words[1..end].rotate_left(leading);
+/// The place of the first word that is neither an option of this command nor its value.
+fn first_operand(command: &Command, words: &[OsString]) -> Option<usize> {
+    let mut place = 0;
+    while let Some(word) = words.get(place)?.to_str()?.strip_prefix('-') {
+        let long = word.strip_prefix('-');
+        if long == Some("") {
+            return None;
+        }
+        let is_it = |it: &&Arg| match long {
+            Some(_) => it.get_long() == long,
+            None => it.get_short().is_some_and(|it| word.chars().eq([it])),
+        };
+        let option = command.get_arguments().find(is_it);
+        place += 1 + usize::from(option.is_some_and(|it| it.get_action().takes_values()));
     }
-    let (mut command, mut named) = (program, 1);
-    while let Some(below) = words.get(named).and_then(|it| command.find_subcommand(it)) {
+    Some(place)
+}
+
+/// Moves the options that precede a verb behind it, and adds the verb that a noun alone means.
+pub fn complete(program: &Command, words: &mut Vec<OsString>) {
+    let (mut command, mut named, mut address) = (program, 1, Vec::new());
+    while let Some(word) = words.get(named).filter(|_| command.has_subcommands()) {
+        let length = match word.to_str() {
+            Some("--address") if words.len() > named + 1 => 2,
+            Some(word) if word.starts_with("--address=") => 1,
+            _ => 0,
+        };
+        if length > 0 {
+            address.extend(words.drain(named..named + length));
+            continue;
+        }
+        // After an option, such a noun would take the verb for a filter.
+        let has_verbs = named == 2 && VERBS.iter().any(|it| it.0 == command.get_name());
+        let place = first_operand(command, &words[named..]).filter(|_| has_verbs);
+        let place = named + place.unwrap_or(0);
+        let Some(below) = command.find_subcommand(&words[place]) else {
+            break;
+        };
+        words[named..=place].rotate_right(1);
         (command, named) = (below, named + 1);
     }
-    let rest = words.get(named..).unwrap_or_default();
+    let named = named.min(words.len());
+    words.splice(named..named, address);
+    let rest = &words[named..];
     let has_verb = rest
         .iter()
         .any(|word| command.find_subcommand(word).is_some() || word == "-h" || word == "--help");

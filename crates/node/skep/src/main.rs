@@ -15,6 +15,18 @@
     reason = "it panics when nobody reads on; `output` does not"
 )]
 
+// Unlike the standard macros, these do not panic when nobody reads on.
+macro_rules! eprint {
+    ($($text:tt)*) => {{
+        _ = std::io::Write::write_fmt(&mut std::io::stderr(), format_args!($($text)*));
+    }};
+}
+macro_rules! eprintln {
+    ($($text:tt)*) => {
+        eprint!("{}\n", format_args!($($text)*))
+    };
+}
+
 mod address;
 mod again;
 mod backup;

@@ -17,6 +17,7 @@ use skep_data_dir::{DataDirState, inspect_data_dir, is_drill_data, set_drill_dat
 use skep_recovery::restore::{LayoutSource, RestoreRequest, restore};
 use tracing::{info, warn};
 
+use crate::address::{self, Selection};
 use crate::configuration::Configuration;
 use crate::failure::{Code, Failure};
 use crate::interrupt::Interrupts;
@@ -32,6 +33,10 @@ pub use choice::{RestoreChoice, restore_choice, restore_time};
 /// Runs the selected operation.
 pub async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
     match arguments.into_command()? {
+        RestoreCommand::Offline(_) if address::selection() == Some(Selection::Option) => {
+            let text = "--address names a running cluster, but this restores a data directory. Use 'skep restore cluster', or leave out --address";
+            Err(Failure::new(Code::Usage, text))
+        }
         RestoreCommand::Offline(arguments) => {
             let configuration = own_or_of_developer(arguments.config.config.as_deref())?;
             restore_directory(arguments, configuration, logging::begin_plain).await

@@ -20,6 +20,8 @@ use crate::{dialler, text};
 
 /// A node answers without any work, so this is only for the network and a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(5);
+/// A comparison is only for a warning.
+const COMPARISON_TIMEOUT: Duration = Duration::from_secs(1);
 const ANSWER_BYTES_MAX: usize = 64 << 10;
 /// A gRPC message without fields.
 const EMPTY_MESSAGE: &[u8] = &[0; 5];
@@ -32,6 +34,22 @@ pub struct Seed {
 }
 
 impl Seed {
+    /// Whether both addresses answer soon, and name different clusters.
+    pub async fn is_foreign_to(
+        &self,
+        other: &Seed,
+        tls: &TlsArguments,
+        insecure: Option<bool>,
+    ) -> bool {
+        let clusters = [self, other].map(async |seed| {
+            let kind = seed.api.map(|it| it.kind);
+            let url = url_of(&seed.address, kind, tls, insecure);
+            ask_any(&url, kind, tls).await.ok()?.cluster
+        });
+        let clusters = tokio::time::timeout(COMPARISON_TIMEOUT, join_all(clusters)).await;
+        matches!(clusters.as_deref(), Ok([Some(own), Some(other)]) if own != other)
+    }
+
     /// The address of an API, or why it is unknown. `given` is its value in the environment.
     pub async fn find(
         &self,

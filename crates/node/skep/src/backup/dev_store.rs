@@ -1,5 +1,5 @@
-//! Decides whether the folder of `skep dev` holds the backups of the cluster that a command
-//! addresses. A command that finds the folder must not act on it for another cluster.
+//! Decides whether a store that a command has found, such as the folder of `skep dev`, holds the
+//! backups of the cluster that it addresses. It must not act on it for another cluster.
 //! Also waits for the folder's first backup.
 
 use std::collections::BTreeSet;
@@ -76,6 +76,28 @@ pub async fn check(
         dev::FOLDER
     );
     Err(Failure::new(Code::Usage, text))
+}
+
+/// Refuses a store that the environment configures, if the selected cluster shows that it has
+/// another. A cluster that does not answer may be lost, and its store is then needed most.
+pub async fn refuse_foreign(
+    source: &BackupSource,
+    store: &BackupStoreConfig,
+    config: &BrokerConfig,
+) -> Result<(), Failure> {
+    let store = Store::at(store, config.clone())?;
+    let theirs = async { Api::new(&source.management, &source.tls)?.list().await }.await;
+    match (theirs, store.list().await) {
+        (Ok(theirs), Ok(ours)) if compare(&theirs, &ours) == Some(false) => {
+            let text = format!(
+                "the configured backup store, {}, is not that of the cluster at {}. Name the store with --config FILE or --store=FILE, or select no cluster",
+                store.location(),
+                source.management
+            );
+            Err(Failure::new(Code::Usage, crate::text::line(&text)))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Whether two lists come from the same store; `None` if they do not show it.

@@ -221,6 +221,9 @@ async fn delete(
         Some(_) => Backend::Store(Store::open_writable(source).await?),
         None => Backend::open(source).await?,
     };
+    if let Backend::Store(store) = &backend {
+        name(store);
+    }
     let id = backend.find(id).await?;
     let before = backend.status(id).await;
     let is_missing = before.is_ok_and(|report| report.has_state(BackupState::DoesNotExist));
@@ -261,7 +264,10 @@ async fn reset_state(source: &BackupSource, guard: &GuardArguments) -> Result<()
     // The request names the cluster before the question.
     api.list().await?;
     if !guard.allow("Forget the ids of deleted backups")? {
-        return Ok(());
+        return match source.json {
+            true => output::print_line(format_args!("{}", serde_json::json!({"reset": false}))),
+            false => Ok(()),
+        };
     }
     api.reset_state().await?;
     let highest = api.list().await?.iter().map(|one| one.backup_id).max();
@@ -278,13 +284,14 @@ async fn reset_state(source: &BackupSource, guard: &GuardArguments) -> Result<()
 /// Applies the rules for retention where the brokers may not delete.
 async fn clean(source: &BackupSource, guard: &GuardArguments) -> Result<(), Failure> {
     let dry_run = guard.dry_run;
-    if !dry_run && !guard.allow("Delete the backups that no rule keeps")? {
-        return Ok(());
-    }
     let store = match dry_run {
         true => Store::open(source).await?,
         false => Store::open_writable(source).await?,
     };
+    name(&store);
+    if !dry_run && !guard.allow("Delete the backups that no rule keeps")? {
+        return Ok(());
+    }
     let Decided {
         superfluous,
         foreign,
@@ -308,6 +315,11 @@ async fn clean(source: &BackupSource, guard: &GuardArguments) -> Result<(), Fail
         (ids, true) => output::print_line(format_args!("No rule keeps {}", joined(ids))),
         (ids, false) => output::print_line(format_args!("Deleted {}", joined(ids))),
     }
+}
+
+/// Says where something will be deleted, as a request to a cluster does.
+fn name(store: &Store) {
+    eprintln!("Store: {}", crate::text::line(&store.location()));
 }
 
 fn joined(ids: &[BackupId]) -> String {

@@ -25,7 +25,7 @@ use crate::backup::reference::BackupReference;
 use crate::backup::report::Report;
 use crate::backup::{dev_store, progress};
 use crate::failure::{Code, Failure};
-use crate::{configuration, dev};
+use crate::{address, configuration, dev};
 
 /// Chunks read in parallel; each takes a few MiB of memory.
 const READS: usize = 8;
@@ -82,6 +82,8 @@ impl Store {
         let is_named = other.is_some() || source.config.is_some() && config.backup.store.is_some();
         if !is_named && dev::is_own_store(&store) {
             dev_store::check(source, &store, &config).await?;
+        } else if !is_named && address::selection().is_some() {
+            dev_store::refuse_foreign(source, &store, &config).await?;
         }
         Ok((store, config))
     }

@@ -90,7 +90,7 @@ async fn start_and_wait(
         Ok(result) => result,
         Err(status) if status.code() == tonic::Code::DeadlineExceeded => {
             let text = format!(
-                "no result within {:?}. The instance is not cancelled: 'skep instances {process}' finds it, and 'skep instance KEY' shows what it waits for",
+                "no result within {:?}. The instance is not cancelled: 'skep instances {process}' finds it, and 'skep instances show KEY' shows what it waits for",
                 arguments.timeout
             );
             return Err(Failure::new(Code::TimedOut, text));

@@ -149,6 +149,13 @@ fn verbs_mean_what_the_released_spellings_do() {
         ("cluster", "cluster status"),
         ("identity user", "identity user list"),
         ("--address a work pay -- b", "work pay -- b"),
+        ("instances --json list", "instances --json"),
+        ("instances --address a cancel order", "cancel order"),
+        ("instances --tenant list cancel 7", "cancel 7 --tenant list"),
+        ("instances --yes cancel order", "cancel order --yes"),
+        ("identity --address=a user", "identity user list"),
+        ("timers --address a list", "timers list"),
+        ("restore --address a undo", "restore undo"),
     ] {
         assert_eq!(meaning(line), meaning(released), "{line}");
     }

@@ -233,6 +233,9 @@ impl RestoreArguments {
                 single,
             });
         }
+        if is_whole && single.json {
+            crate::output::print_only_results();
+        }
         // An option can belong to only one group of a command.
         let cluster = ClusterArguments {
             management: self.management,

@@ -76,6 +76,36 @@ fn the_one_address_wins_over_the_variables_of_another_cluster() {
     await_active(&first, 3);
 }
 
+#[test]
+fn what_is_configured_here_is_not_taken_for_the_selected_cluster() {
+    let ((mut first, _first), (second, _second)) = (cluster(), cluster());
+    first.take_backup(1);
+    second.take_backup(1);
+    let address = format!("--address={}", second.variable("ZEEBE_ADDRESS"));
+    let (code, said) = first.fails(&["backup", "delete", "1", "--store", &address]);
+    assert!(code == 2 && said.contains("is not that of"), "{said}");
+    second.skep(&["backup", "verify", "1", &address]);
+    let (code, said) = first.fails(&["restore", "--backupId=1", &address]);
+    assert!(code == 2 && said.contains("restore cluster"), "{said}");
+    assert_eq!(result(&first, "backup show 1")["state"], "COMPLETED");
+    let tried = result(&first, "restore --cluster --backupId=1 --dry-run");
+    assert_eq!(tried["dryRun"], true);
+
+    let cancel = ["instances", "cancel", "order", "--dry-run"];
+    assert!(!text_of(&first.run(&cancel)).contains("another cluster"));
+    first.set("ZEEBE_ADDRESS", second.variable("ZEEBE_ADDRESS"));
+    assert!(text_of(&first.run(&cancel)).contains("another cluster"));
+}
+
+#[test]
+fn exit_code_does_not_depend_on_a_reader_of_standard_error() {
+    let (reader, writer) = std::io::pipe().unwrap();
+    drop(reader);
+    let user = user("SKEP_ADDRESS", "127.0.0.1:1");
+    let status = user.command(SKEP).arg("instances").stderr(writer).status();
+    assert_eq!(status.unwrap().code(), Some(4));
+}
+
 /// As behind a port-forward, where the numbers that a node tells belong to a local broker.
 #[test]
 fn port_of_another_cluster_is_not_used() {

@@ -33,7 +33,12 @@ pub enum Prepared {
 /// `skep dev` counts only if the URLs address its stopped broker: a running one reads its own store.
 pub async fn has_store(file: Option<&Path>, urls: &[&str]) -> Result<bool, Failure> {
     let config = crate::dev::configuration_here(file)?.read;
+    let is_selected = crate::address::selection().is_some();
     match &config.backup.store {
+        // The selected cluster reads its own store, which need not be the one configured here.
+        Some(store) if file.is_none() && is_selected && !dev::is_own_store(store) => {
+            return Ok(false);
+        }
         Some(store) if file.is_some() || !dev::is_own_store(store) => return Ok(true),
         None if dev::backups_here().is_none() => return Ok(file.is_some()),
         _ => {}

@@ -1,4 +1,6 @@
 //! The conclusion of `skep status`: three answers, the cause, and one command.
+//!
+//! The console has the same rules in web/src/views/cluster/verdict.ts: change both together.
 
 use std::cmp::Reverse;
 
