@@ -126,6 +126,18 @@ fn nearest_subscription_is_found_among_many() {
 }
 
 #[test]
+fn misspelt_key_is_explained_after_the_instance_has_ended() {
+    let world = World::new(&[receiver("p", "paid", "=id")]);
+    let instance = world.engine().create("p", r#"{"id": "B7"}"#);
+    let message = publish(&world, "paid", "b7", 0);
+    world.engine().cancel(instance).unwrap();
+    let found = near_matches(&world, &message);
+    assert_eq!(found[0]["differences"], json!(["correlationKey", "closed"]));
+    world.engine().advance(1_000);
+    assert!(near_matches(&world, &publish(&world, "paid", "b7", 0)).is_empty());
+}
+
+#[test]
 fn key_that_may_be_a_hidden_variable_is_not_shown() {
     let world = World::new(&[receiver("p", "paid", "=id")]);
     world.list("/messages/search", &json!({}));

@@ -79,7 +79,7 @@ pub async fn list(asked: Asked, (): ()) -> Result<Json<NearMatches>, Problem> {
     for (key, row) in found {
         let is_open = is_start_event(&row) || awaited.contains(&key.into());
         let differences = differences(&message, &row, is_open);
-        if (is_open || differences.len() == 1)
+        if (is_open || differences.len() == 1 || has_missed(&message, &row, &differences))
             && !served.contains(&text(&row, "processDefinitionId").into())
         {
             let rank: f64 = differences.iter().map(|it| 0.25 + it.distance).sum();
@@ -93,6 +93,15 @@ pub async fn list(asked: Asked, (): ()) -> Result<Json<NearMatches>, Problem> {
         .map(|(_, item)| item)
         .collect();
     Ok(Json(NearMatches { items }))
+}
+
+/// Whether a closed subscription has outlasted the publication, and only its key was misspelt.
+fn has_missed(message: &Row, subscription: &Row, differences: &[Difference]) -> bool {
+    let time = |row, field| text(row, field).parse::<jiff::Timestamp>().ok();
+    matches!(differences, [first, _] if first.field == KEY)
+        && text(subscription, "messageSubscriptionState") == "DELETED"
+        && variants(text(message, KEY)).contains(text(subscription, KEY))
+        && time(subscription, "lastUpdatedDate") >= time(message, "publicationDate")
 }
 
 async fn values_of(
@@ -123,7 +132,8 @@ fn candidates(message: &Row) -> Vec<Condition> {
     let mut all = vec![same_name().and(waits())];
     if !matches!(key, "" | HIDDEN) {
         let same_key = || Condition::is(KEY, key);
-        let variants = one_of(KEY, variants(key).iter().map(String::as_str));
+        let variants = || one_of(KEY, variants(key).iter().map(String::as_str));
+        let deleted = Condition::is("messageSubscriptionState", "DELETED");
         let containing = Condition::Field(
             KEY.to_owned(),
             Test::ILike(Pattern::containing(&normalized(key))),
@@ -136,7 +146,8 @@ fn candidates(message: &Row) -> Vec<Condition> {
             same_key().and(same_name()),
             same_key().and(waits()),
             same_key().and(may_wait()),
-            variants.and(same_name()).and(may_wait()),
+            variants().and(same_name()).and(may_wait()),
+            variants().and(same_name()).and(deleted),
             containing.and(same_name()).and(waits()),
             with_tail.and(same_name()).and(waits()),
         ]);
