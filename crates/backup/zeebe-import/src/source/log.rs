@@ -27,10 +27,13 @@ pub(super) struct LogEnd {
     pub version: Option<String>,
     /// The index of the last Raft entry.
     pub index: Option<u64>,
+    /// The index before the last segment's first. After a received snapshot, that may have no entry.
+    base: i64,
 }
 
 /// Reads all segments in a partition's directory.
-pub(super) fn read(directory: &Path) -> Result<LogEnd> {
+pub(super) fn read(directory: &Path, partition: u32) -> Result<LogEnd> {
+    let flushed = metadata::flushed_index(directory, partition)?;
     let number = |path: &PathBuf| -> Option<u64> {
         let name = path.file_name()?.to_str()?.strip_suffix(".log")?;
         name.rsplit_once('-')?.1.parse().ok()
@@ -45,10 +48,13 @@ pub(super) fn read(directory: &Path) -> Result<LogEnd> {
         time: None,
         version: None,
         index: None,
+        base: 0,
     };
     for path in &segments {
         let file = File::open(path).map_err(ImportError::reading(path))?;
-        read_segment(&mut BufReader::new(file), &mut end).map_err(|error| match error.kind() {
+        read_segment(&mut BufReader::new(file), flushed, &mut end).map_err(|error| match error
+            .kind()
+        {
             io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => {
                 let after = end.index.map(|index| format!(" after entry {index}"));
                 let (path, after) = (path.display(), after.unwrap_or_default());
@@ -73,15 +79,24 @@ fn read_message(file: &mut impl Read) -> io::Result<Vec<u8>> {
     Ok(fields)
 }
 
-fn read_segment(file: &mut impl Read, end: &mut LogEnd) -> io::Result<()> {
+fn read_segment(file: &mut impl Read, flushed: Option<i64>, end: &mut LogEnd) -> io::Result<()> {
     let mut marker = [0];
-    file.read_exact(&mut marker)?;
+    // From 8.2 on, Zeebe allocates the next segment in advance, and writes nothing until it needs it.
+    if file.read(&mut marker)? == 0 || marker == [0] {
+        let read = end.index.map_or(0, u64::cast_signed).max(end.base);
+        return match flushed.filter(|flushed| *flushed > read) {
+            Some(flushed) => Err(invalid(&format!(
+                "it is empty, but Zeebe has flushed the entries up to {flushed}"
+            ))),
+            None => Ok(()),
+        };
+    }
     if marker != [2] {
         return Err(invalid("unknown version of the segment"));
     }
     // The checksum of the descriptor, and the descriptor.
     read_message(file)?;
-    read_message(file)?;
+    end.base = i64_at(&read_message(file)?, 8).map_or(0, |first| first.saturating_sub(1));
     let mut frame = Vec::new();
     while file.read(&mut marker)? == 1 && marker != [0] {
         let head = read_message(file)?;

@@ -94,7 +94,7 @@ fn find(directories: &[PathBuf]) -> Result<(Replicas, Option<u32>)> {
         // A broker without partitions has only the topology.
         if !partitions.is_dir() && stored.is_none() {
             return Err(ImportError::Arguments(format!(
-                "{} is no data directory of Zeebe: it lacks raft-partition/partitions. Give the directory that contains raft-partition, usually a copy of /usr/local/zeebe/data. A snapshot alone or a backup of Zeebe may lag, and cannot be imported",
+                "{} is no data directory of Zeebe: it lacks raft-partition/partitions. Give the directory that contains raft-partition, usually a copy of /usr/local/zeebe/data. A snapshot alone or a backup of Zeebe may lag: restore the backup with Zeebe first, pause that, and import its data directories",
                 directory.display()
             )));
         }

@@ -75,7 +75,7 @@ pub(super) fn select(
     let brokers = broker_ids(partition, replicas)?;
     let logs: Vec<LogEnd> = replicas
         .iter()
-        .map(|it| log::read(it))
+        .map(|it| log::read(it, partition))
         .collect::<Result<_>>()?;
     let logged = logs.iter().map(|log| log.processed);
     let reported = leaders.iter().filter_map(|it| it.processed_position);

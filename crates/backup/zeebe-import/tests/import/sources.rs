@@ -156,6 +156,21 @@ fn majority_of_logs_or_a_paused_leader_is_a_proof() {
 }
 
 #[test]
+fn prepared_segment_is_ignored_unless_it_should_have_entries() {
+    let (zeebe, _) = cluster();
+    let write = |request: &mut Request, name: &str, length| {
+        let path = request.directories[0].join(REPLICA).join(name);
+        fs::write(path, vec![0; length]).unwrap();
+    };
+    for length in [0, 4096] {
+        let next = |it: &mut Request| write(it, "raft-partition-partition-2-2.log", length);
+        assert_eq!(outcome(&zeebe, next), Ok(Proof::Logs));
+        let erased = outcome(&zeebe, |it| write(it, LOG, length));
+        assert_fails(erased, "Damaged", "has flushed the entries");
+    }
+}
+
+#[test]
 fn damaged_snapshot_is_replaced_by_that_of_a_replica() {
     let damaged = |it: &mut Request| damage(&it.directories[0], ".sst", 20);
     assert_eq!(outcome(&cluster().0, damaged), Ok(Proof::Logs));
