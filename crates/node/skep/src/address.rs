@@ -12,6 +12,7 @@ use std::sync::OnceLock;
 
 use clap::parser::ValueSource;
 use clap::{ArgMatches, FromArgMatches};
+use futures::future::join_all;
 use skep_admin::introduction::ApiKind;
 
 use self::discovery::Seed;
@@ -60,15 +61,16 @@ pub const APIS: [Api; 3] = [
 ];
 
 /// What Camunda's clients read. Each names a cluster if nothing else does.
-const CLIENT_VARIABLES: [(&str, Api); 5] = [
+const CLIENT_VARIABLES: [(&str, Api); 6] = [
     ("ZEEBE_REST_ADDRESS", APIS[0]),
     ("CAMUNDA_CLIENT_RESTADDRESS", APIS[0]),
+    ("CAMUNDA_BASE_URL", APIS[0]),
     ("CAMUNDA_GRPC_ADDRESS", APIS[1]),
     ("ZEEBE_GRPC_ADDRESS", APIS[1]),
     ("CAMUNDA_CLIENT_GRPCADDRESS", APIS[1]),
 ];
 
-/// The address that has selected the cluster, if the command has not got its own APIs' addresses.
+/// See [`selection`].
 static SELECTED: OnceLock<Selection> = OnceLock::new();
 
 /// How a user has selected a cluster as a whole.
@@ -76,8 +78,15 @@ static SELECTED: OnceLock<Selection> = OnceLock::new();
 pub enum Selection {
     /// With `--address`.
     Option,
-    /// With a variable, or the address of another API.
-    Other,
+    /// With `SKEP_ADDRESS`.
+    Variable,
+    /// With the address of another API, which released scripts may have set for other commands.
+    OtherApi,
+}
+
+/// Whether the user has selected a cluster with `--address` or `SKEP_ADDRESS`.
+pub fn is_explicit() -> bool {
+    selection().is_some_and(|it| it != Selection::OtherApi)
 }
 
 /// `None` if the command has the defaults, or the addresses of the very APIs that it uses.
@@ -138,27 +147,42 @@ impl Named<'_> {
             })
     }
 
-    /// Warns if an API has its address from the environment, and that of another API leads to
-    /// another cluster. It is no error, because released scripts may rely on it.
-    async fn warn_of_conflict(&self, api: Api, tls: &TlsArguments, insecure: Option<bool>) {
-        let seed = |api: Api| {
-            let address = self.option(api.option).or((self.variable)(api.variable))?;
-            let api = Some(api);
-            Some(Seed { address, api })
+    /// The addresses that count, each with the option or variable that has it. The one address
+    /// overrides the variables of the APIs.
+    fn all(&self) -> Vec<(String, Seed)> {
+        let seed = |name, address: Option<String>, api| {
+            let address = address?;
+            Some((name, Seed { address, api }))
         };
-        let Some(own) = seed(api).filter(|_| self.option(api.option).is_none()) else {
+        let option = |id, api| seed(format!("--{id}"), self.option(id), api);
+        let variable = |name: &str, api| seed(name.to_owned(), (self.variable)(name), api);
+        let general = option(OPTION, None).or_else(|| variable(VARIABLE, None));
+        let counts = general.is_none();
+        let own = APIS.map(|api| {
+            option(api.option, Some(api))
+                .or_else(|| variable(api.variable, Some(api)).filter(|_| counts))
+        });
+        let clients = CLIENT_VARIABLES.map(|(name, api)| variable(name, Some(api)));
+        let clients = clients.into_iter().filter(|_| counts);
+        Vec::from_iter([general].into_iter().chain(own).chain(clients).flatten())
+    }
+
+    /// It is no error, because released scripts may rely on it.
+    async fn warn_of_several_clusters(&self, tls: &TlsArguments, insecure: Option<bool>) {
+        let all = self.all();
+        if all.len() < 2 {
             return;
-        };
-        for other in APIS.into_iter().filter(|it| it.kind != api.kind) {
-            if let Some(seed) = seed(other)
-                && own.is_foreign_to(&seed, tls, insecure).await
-            {
-                let [own, seed] = [&own, &seed].map(|it| crate::text::line(&it.address));
-                eprintln!(
-                    "warning: {}={own} is used, but the {} at {seed} belongs to another cluster. Select one with --address or {VARIABLE}",
-                    api.variable, other.name
-                );
-            }
+        }
+        let clusters = join_all(all.iter().map(|it| it.1.cluster(tls, insecure))).await;
+        let mut known = (all.iter().zip(clusters)).filter_map(|(it, cluster)| Some((it, cluster?)));
+        if let Some((first, cluster)) = known.next()
+            && let Some((other, _)) = known.find(|it| it.1 != cluster)
+        {
+            let [first, other] = [first, other]
+                .map(|(name, seed)| crate::text::line(&format!("{name}={}", seed.address)));
+            eprintln!(
+                "warning: {first} and {other} lead to different clusters. Select one with --address or {VARIABLE} alone"
+            );
         }
     }
 }
@@ -178,15 +202,12 @@ pub async fn choose(command: &clap::Command, matches: &ArgMatches) -> Vec<(&'sta
         Err(_) => variable("ZEEBE_INSECURE_CONNECTION").and_then(|it| it.parse().ok()),
     };
     let find = |id: &str| command.get_arguments().find(|it| it.get_id() == id);
+    // The comparison takes time, so it is only for commands that destroy, or that could mix clusters.
+    if find("yes").is_some() || APIS.iter().filter_map(|it| find(it.option)).count() > 1 {
+        named.warn_of_several_clusters(&tls, insecure).await;
+    }
     for api in APIS {
-        let Some(option) = find(api.option) else {
-            continue;
-        };
-        let Some(seed) = named.seed(api) else {
-            // The comparison takes time, so it is only for commands that destroy something.
-            if find("yes").is_some() {
-                named.warn_of_conflict(api, &tls, insecure).await;
-            }
+        let Some((option, seed)) = find(api.option).zip(named.seed(api)) else {
             continue;
         };
         // Without a default, it only serves for hints, which a released spelling has not printed.
@@ -195,7 +216,8 @@ pub async fn choose(command: &clap::Command, matches: &ArgMatches) -> Vec<(&'sta
         }
         SELECTED.get_or_init(|| match named.option(OPTION) {
             Some(_) => Selection::Option,
-            None => Selection::Other,
+            None if seed.api.is_none() => Selection::Variable,
+            None => Selection::OtherApi,
         });
         let found = seed.find(api, variable(api.variable), &tls, insecure).await;
         let address = found.unwrap_or_else(|reason| {

@@ -88,6 +88,7 @@ pub async fn run(
         .await?
         .then(|| Store::configured(config, None))
         .transpose()?;
+    store.iter().for_each(Store::announce);
     let mut selection = arguments.past.selection(Mode::Preview, keys);
     selection
         .filter

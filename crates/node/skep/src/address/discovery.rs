@@ -34,20 +34,12 @@ pub struct Seed {
 }
 
 impl Seed {
-    /// Whether both addresses answer soon, and name different clusters.
-    pub async fn is_foreign_to(
-        &self,
-        other: &Seed,
-        tls: &TlsArguments,
-        insecure: Option<bool>,
-    ) -> bool {
-        let clusters = [self, other].map(async |seed| {
-            let kind = seed.api.map(|it| it.kind);
-            let url = url_of(&seed.address, kind, tls, insecure);
-            ask_any(&url, kind, tls).await.ok()?.cluster
-        });
-        let clusters = tokio::time::timeout(COMPARISON_TIMEOUT, join_all(clusters)).await;
-        matches!(clusters.as_deref(), Ok([Some(own), Some(other)]) if own != other)
+    /// What identifies its cluster, if it answers soon.
+    pub async fn cluster(&self, tls: &TlsArguments, insecure: Option<bool>) -> Option<String> {
+        let kind = self.api.map(|it| it.kind);
+        let url = url_of(&self.address, kind, tls, insecure);
+        let answer = tokio::time::timeout(COMPARISON_TIMEOUT, ask_any(&url, kind, tls)).await;
+        answer.ok()?.ok()?.cluster
     }
 
     /// The address of an API, or why it is unknown. `given` is its value in the environment.
@@ -98,8 +90,12 @@ impl Seed {
                 return Ok(url.clone());
             }
         }
+        let trust = match own.ports.get(&api.kind) {
+            Some(port) if port.tls => ", or give the authority of its certificate with --tls-ca",
+            _ => "",
+        };
         Err(format!(
-            "the {name} of the cluster at {shown} was not found: it does not answer at {}. {way_out}",
+            "the {name} of the cluster at {shown} was not found: it does not answer at {}. {way_out}{trust}",
             text::line(&candidates.join(" or "))
         ))
     }
@@ -113,6 +109,8 @@ fn url_of(
     insecure: Option<bool>,
 ) -> String {
     let address = address.trim().trim_end_matches('/');
+    // Some clients want the REST API's address with its version.
+    let address = address.strip_suffix("/v2").unwrap_or(address);
     let scheme = |has_tls| if has_tls { "https" } else { "http" };
     if api == Some(ApiKind::Gateway) {
         let (address, has_tls) = gateway_address(address, insecure, tls);

@@ -5,13 +5,13 @@ use skep_backup_service::store::check_store;
 use skep_blob::{CheckOutcome, CheckReport, CheckStep};
 
 use crate::backup::arguments::BackupSource;
-use crate::backup::store::Store;
+use crate::backup::store::{Proof, Store};
 use crate::failure::{Code, Failure};
 use crate::{output, text};
 
 /// Checks the store that the arguments name.
 pub async fn run(source: &BackupSource) -> Result<(), Failure> {
-    let (store, broker) = Store::find(source).await?;
+    let (store, broker) = Store::find(source, Proof::None).await?;
     let is_of_broker = !matches!(source.store, Some(Some(_)));
     if is_of_broker && broker.is_drill {
         return Err(Failure::new(Code::Usage, skep_recovery::drill::REFUSAL));

@@ -13,13 +13,13 @@ use skep_system::clock::now_ms;
 
 use crate::backup::arguments::BackupSource;
 use crate::backup::reference::BackupReference;
-use crate::backup::store::{self, Store};
+use crate::backup::store::{self, Proof, Store};
 use crate::failure::{Code, Failure};
 use crate::{configuration, output};
 
 /// Copies the backup to the store that the file describes.
 pub async fn run(source: &BackupSource, id: BackupReference, to: &Path) -> Result<(), Failure> {
-    let (ours, config) = Store::find(source).await?;
+    let (ours, config) = Store::find(source, Proof::IfReachable).await?;
     let theirs = configuration::of_store(to)?;
     let is_sealed = |store: &BackupStoreConfig| matches!(store, BackupStoreConfig::Sealed(..));
     if is_sealed(&ours) && !is_sealed(&theirs) {

@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use crate::backup::api::Api;
 use crate::backup::arguments::BackupSource;
 use crate::backup::report::Report;
-use crate::backup::store::Store;
+use crate::backup::store::{Proof, Store};
 use crate::dev;
 use crate::failure::{Code, Failure};
 
@@ -78,26 +78,32 @@ pub async fn check(
     Err(Failure::new(Code::Usage, text))
 }
 
-/// Refuses a store that the environment configures, if the selected cluster shows that it has
-/// another. A cluster that does not answer may be lost, and its store is then needed most.
+/// Refuses a configured store that may not be that of the selected cluster.
 pub async fn refuse_foreign(
     source: &BackupSource,
     store: &BackupStoreConfig,
     config: &BrokerConfig,
+    proof: Proof,
 ) -> Result<(), Failure> {
+    if proof == Proof::None {
+        return Ok(());
+    }
     let store = Store::at(store, config.clone())?;
     let theirs = async { Api::new(&source.management, &source.tls)?.list().await }.await;
-    match (theirs, store.list().await) {
-        (Ok(theirs), Ok(ours)) if compare(&theirs, &ours) == Some(false) => {
-            let text = format!(
-                "the configured backup store, {}, is not that of the cluster at {}. Name the store with --config FILE or --store=FILE, or select no cluster",
-                store.location(),
-                source.management
-            );
-            Err(Failure::new(Code::Usage, crate::text::line(&text)))
-        }
-        _ => Ok(()),
-    }
+    let reason = match theirs {
+        // The command itself reports a store that cannot be read.
+        Ok(theirs) => match store.list().await.map(|ours| compare(&theirs, &ours)) {
+            Ok(Some(false)) => "has other backups".to_owned(),
+            _ => return Ok(()),
+        },
+        Err(_) if proof == Proof::IfReachable => return Ok(()),
+        Err(failure) => format!("cannot confirm that it is its own ({failure})"),
+    };
+    let text = format!(
+        "the configured backup store is {}, but the selected cluster {reason}. Name the store with --store=FILE, or select no cluster",
+        store.location()
+    );
+    Err(Failure::new(Code::Usage, crate::text::line(&text)))
 }
 
 /// Whether two lists come from the same store; `None` if they do not show it.

@@ -9,7 +9,7 @@ use skep_blob::{
 use skep_config::BackupKeyConfig;
 
 use crate::backup::arguments::{BackupSource, KeysArguments};
-use crate::backup::store::Store;
+use crate::backup::store::{Proof, Store};
 use crate::failure::{Code, Failure};
 use crate::output;
 
@@ -31,7 +31,7 @@ pub async fn run(source: &BackupSource, arguments: KeysArguments) -> Result<(), 
         _ => !rotate || guard.allow("Rotate the data key")?,
     };
     let (add, rotate) = (add.filter(|_| is_allowed), rotate && is_allowed);
-    let (store, config) = Store::find(source).await?;
+    let (store, config) = Store::find(source, Proof::Required).await?;
     let purpose = match rotate || add.is_some() {
         true => super::store::maintenance(&config),
         false => Purpose::Read,

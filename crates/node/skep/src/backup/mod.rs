@@ -222,7 +222,7 @@ async fn delete(
         None => Backend::open(source).await?,
     };
     if let Backend::Store(store) = &backend {
-        name(store);
+        store.announce();
     }
     let id = backend.find(id).await?;
     let before = backend.status(id).await;
@@ -288,7 +288,7 @@ async fn clean(source: &BackupSource, guard: &GuardArguments) -> Result<(), Fail
         true => Store::open(source).await?,
         false => Store::open_writable(source).await?,
     };
-    name(&store);
+    store.announce();
     if !dry_run && !guard.allow("Delete the backups that no rule keeps")? {
         return Ok(());
     }
@@ -315,11 +315,6 @@ async fn clean(source: &BackupSource, guard: &GuardArguments) -> Result<(), Fail
         (ids, true) => output::print_line(format_args!("No rule keeps {}", joined(ids))),
         (ids, false) => output::print_line(format_args!("Deleted {}", joined(ids))),
     }
-}
-
-/// Says where something will be deleted, as a request to a cluster does.
-fn name(store: &Store) {
-    eprintln!("Store: {}", crate::text::line(&store.location()));
 }
 
 fn joined(ids: &[BackupId]) -> String {

@@ -41,6 +41,17 @@ pub const fn maintenance(config: &BrokerConfig) -> Purpose {
     }
 }
 
+/// Whether the selected cluster has to confirm that a configured store is its own.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Proof {
+    /// No: the store may be one that it does not use yet.
+    None,
+    /// If it answers. The store of a lost cluster is needed most.
+    IfReachable,
+    /// Always, since the store will be changed.
+    Required,
+}
+
 /// The configured store.
 pub struct Store {
     blobs: BlobRef,
@@ -50,14 +61,14 @@ pub struct Store {
 impl Store {
     /// The store that the arguments name, to delete, verify or repair its backups.
     pub async fn open_writable(source: &BackupSource) -> Result<Store, Failure> {
-        let (store, config) = Store::find(source).await?;
+        let (store, config) = Store::find(source, Proof::Required).await?;
         let blobs = open_store(&store, maintenance(&config))?;
         Ok(Store { blobs, config })
     }
 
     /// The store that the arguments name, read-only.
     pub async fn open(source: &BackupSource) -> Result<Store, Failure> {
-        let (store, config) = Store::find(source).await?;
+        let (store, config) = Store::find(source, Proof::IfReachable).await?;
         Store::at(&store, config)
     }
 
@@ -76,14 +87,20 @@ impl Store {
     }
 
     /// The settings of the store that the arguments name, and of the broker.
-    pub async fn find(source: &BackupSource) -> Result<(BackupStoreConfig, BrokerConfig), Failure> {
+    pub async fn find(
+        source: &BackupSource,
+        proof: Proof,
+    ) -> Result<(BackupStoreConfig, BrokerConfig), Failure> {
         let other = source.store.as_ref().and_then(Option::as_deref);
         let (store, config) = settings(source.config.as_deref(), other)?;
         let is_named = other.is_some() || source.config.is_some() && config.backup.store.is_some();
         if !is_named && dev::is_own_store(&store) {
             dev_store::check(source, &store, &config).await?;
-        } else if !is_named && address::selection().is_some() {
-            dev_store::refuse_foreign(source, &store, &config).await?;
+        } else if address::is_explicit() && other.is_none() {
+            dev_store::refuse_foreign(source, &store, &config, proof).await?;
+        } else if address::selection().is_some() && !is_named {
+            let proof = proof.min(Proof::IfReachable);
+            dev_store::refuse_foreign(source, &store, &config, proof).await?;
         }
         Ok((store, config))
     }
@@ -91,6 +108,11 @@ impl Store {
     /// Where it is, in words.
     pub fn location(&self) -> String {
         self.blobs.location()
+    }
+
+    /// Names the store before something is changed, as a request to a cluster does.
+    pub fn announce(&self) {
+        eprintln!("Store: {}", crate::text::line(&self.location()));
     }
 
     /// Copies a backup to another store.

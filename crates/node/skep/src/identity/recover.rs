@@ -24,6 +24,8 @@ pub async fn run(arguments: RecoverAdmin) -> Result<(), Failure> {
         );
         return Err(Failure::new(Code::Unreachable, text));
     }
+    // No address selects this broker.
+    eprintln!("Data directory: {}", text::line(&shown.to_string()));
     let password = arguments.set_password.then(password::read).transpose()?;
     let hash = password.as_deref().map(skep_auth::hash_password_blocking);
     let response = request_admin(&directory, (&arguments.id, arguments.client), hash).await?;

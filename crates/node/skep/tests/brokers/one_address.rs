@@ -83,7 +83,9 @@ fn what_is_configured_here_is_not_taken_for_the_selected_cluster() {
     second.take_backup(1);
     let address = format!("--address={}", second.variable("ZEEBE_ADDRESS"));
     let (code, said) = first.fails(&["backup", "delete", "1", "--store", &address]);
-    assert!(code == 2 && said.contains("is not that of"), "{said}");
+    assert!(code == 2 && said.contains("has other backups"), "{said}");
+    let (code, said) = first.fails(&["backup", "delete", "1", "--store", "--address=127.0.0.1:1"]);
+    assert!(code == 2 && said.contains("cannot confirm"), "{said}");
     second.skep(&["backup", "verify", "1", &address]);
     let (code, said) = first.fails(&["restore", "--backupId=1", &address]);
     assert!(code == 2 && said.contains("restore cluster"), "{said}");
@@ -92,9 +94,11 @@ fn what_is_configured_here_is_not_taken_for_the_selected_cluster() {
     assert_eq!(tried["dryRun"], true);
 
     let cancel = ["instances", "cancel", "order", "--dry-run"];
-    assert!(!text_of(&first.run(&cancel)).contains("another cluster"));
+    assert!(!text_of(&first.run(&cancel)).contains("different clusters"));
     first.set("ZEEBE_ADDRESS", second.variable("ZEEBE_ADDRESS"));
-    assert!(text_of(&first.run(&cancel)).contains("another cluster"));
+    for line in [&cancel[..], &["status"], &["restore", "undo", "--dry-run"]] {
+        assert!(text_of(&first.run(line)).contains("different clusters"));
+    }
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Where a selection runs: in this process if a backup store is configured, otherwise on a broker.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use base64::Engine;
@@ -15,6 +15,7 @@ use skep_query::Entity;
 use skep_recovery::instances::{Cluster, Limits, Plan, Refusal, Restorer, Submission, Submitted};
 use skep_recovery::past::PastError;
 
+use crate::address;
 use crate::backup::dev_store;
 use crate::backup::store::Store;
 use crate::dev;
@@ -33,9 +34,14 @@ pub enum Prepared {
 /// `skep dev` counts only if the URLs address its stopped broker: a running one reads its own store.
 pub async fn has_store(file: Option<&Path>, urls: &[&str]) -> Result<bool, Failure> {
     let config = crate::dev::configuration_here(file)?.read;
-    let is_selected = crate::address::selection().is_some();
+    // The selected cluster reads its own store, which need not be the one that the environment has.
+    let of_environment = std::env::var_os("SKEP_CONFIG").map(PathBuf::from);
+    let is_overridden = address::is_explicit() && file == of_environment.as_deref();
+    if is_overridden {
+        return Ok(false);
+    }
+    let is_selected = address::selection().is_some();
     match &config.backup.store {
-        // The selected cluster reads its own store, which need not be the one configured here.
         Some(store) if file.is_none() && is_selected && !dev::is_own_store(store) => {
             return Ok(false);
         }
