@@ -44,8 +44,10 @@ impl Site {
         key.to_owned()
     }
 
+    /// What a command says, apart from the name of its cluster.
     fn skep(&self, arguments: &[&str]) -> String {
-        self.place.skep(arguments)
+        let cluster = format!("Cluster: http://127.0.0.1:{}\n", self.port);
+        self.place.skep(arguments).replace(&cluster, "")
     }
 
     fn json(&self, arguments: &[&str]) -> Vec<Value> {
@@ -113,7 +115,7 @@ fn instances_are_found_by_process_variable_and_state() {
     assert!(table.ends_with("\n2 of 3; --limit shows more\n"), "{table}");
     assert_eq!(
         site.skep(&["instances", "nothing"]),
-        "There are no such instances.\n"
+        "There are no such instances.\nnote: nothing matches the filter 'nothing'\n"
     );
 }
 

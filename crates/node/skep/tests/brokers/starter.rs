@@ -37,7 +37,8 @@ fn project_works(language: &str, worker: &str, libraries: Option<(&str, &str)>) 
     // The worker has a process group of its own, which ends with the script. While it runs, the
     // tests must fail with a broken one.
     let script = format!(
-        "PATH={program}:$PATH; {test}; set -m; {run} </dev/null & trap 'kill -- -$!' EXIT; {start}
+        "PATH={program}:$PATH; {test}; skep deploy models
+        set -m; {run} </dev/null & trap 'kill -- -$!' EXIT; {start}
         sed -i s/receipt/recipe/g {worker}; if {test}; then exit 1; fi"
     );
     let mut shell = place.command("bash");
