@@ -99,8 +99,8 @@ impl Session {
         let broker = Running::spawn(shell.args(["-euc", &format!("{before}\nexec {last}")]));
         // A reader is slower than the first backup.
         let end = Instant::now() + TIMEOUT;
-        while let (status, state) = self.place.get("/actuator/backups/0")
-            && (status >= 500 || state.contains("DOES_NOT_EXIST") || state.contains("IN_PROGRESS"))
+        while let (status, state) = self.place.get("/actuator/backups")
+            && (status >= 500 || status == 200 && !state.contains("COMPLETED"))
         {
             assert!(Instant::now() < end, "{state}");
             std::thread::sleep(PAUSE);
