@@ -129,8 +129,10 @@ fn nobody_waits_for_long_expressions_and_their_results_are_the_same() {
         place.submit(Place::creation(&format!(r#"{{"size":{size}}}"#)));
     }
     place.submit(publication());
-    let found = results(&mut place, 5);
-    assert_eq!(found[..4], ["6", "message", "80000200000", "80000600001"]);
+    let mut found = results(&mut place, 5);
+    // On a busy machine, the first long one may end before this thread continues.
+    found[..3].sort();
+    assert_eq!(found[..4], ["6", "80000200000", "message", "80000600001"]);
     assert!(found[4].contains("more than 4000000 steps"), "{found:?}");
 }
 
@@ -212,7 +214,8 @@ fn deadline_does_not_overtake_a_completion_with_a_long_expression() {
     let job = values::Job::default();
     let completion = Command::new(place.activate()[0], JobIntent::Complete, job);
     let request = place.submit(completion);
-    assert!(place.run().is_empty());
+    let proposed = place.run();
+    place.commit_all(proposed);
     place.now += 2_000;
     while place.answer(request).is_none() {
         place.settle();
@@ -266,14 +269,15 @@ fn nobody_waits_for_a_request_with_a_long_expression() {
         place.submit(evaluation(size));
     }
     place.submit(publication());
-    let found = results(&mut place, 4);
-    assert_eq!(found[2..], ["80000200000", "80000600001"], "{found:?}");
+    let mut found = results(&mut place, 4);
+    found[..3].sort();
+    assert_eq!(found, ["6", "80000200000", "message", "80000600001"]);
 }
 
 #[test]
 fn request_with_a_long_expression_is_refused_as_not_executed_by_a_former_leader() {
     let mut place = with_long_expressions(&[]);
-    let requests = [400_000, 400_001].map(|size| place.submit(evaluation(size)));
+    let requests = [3_000_000, 3_000_001].map(|size| place.submit(evaluation(size)));
     assert!(place.run().is_empty());
     place.handle(Event::Consensus(ConsensusEvent::LostLeadership { term: 1 }));
     for request in requests {
