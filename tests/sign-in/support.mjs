@@ -13,7 +13,7 @@ const upstream = `http://127.0.0.1:${process.env.SERVER_PORT}`;
 const manual = fs.readFileSync(`${repository}docs/guides/sign-in.md`, "utf8");
 
 /** The first block of code below a heading of the manual. */
-export const recipe = (heading) => manual.split(`# ${heading}\n`)[1].match(/```\w+\n(.*?)```/s)[1];
+export const recipe = (heading) => manual.split(`# ${heading}\n`)[1].match(/```\w[^\n]*\n(.*?)```/s)[1];
 
 export async function until(what, holds) {
   for (const end = Date.now() + 120_000; !(await holds()); await pause(20)) {

@@ -23,7 +23,7 @@ use skep_system::clock::now_ms;
 use crate::backup::arguments::BackupSource;
 use crate::backup::reference::BackupReference;
 use crate::backup::report::Report;
-use crate::backup::{dev_store, progress};
+use crate::backup::{progress, same_cluster};
 use crate::failure::{Code, Failure};
 use crate::{address, configuration, dev};
 
@@ -95,12 +95,12 @@ impl Store {
         let (store, config) = settings(source.config.as_deref(), other)?;
         let is_named = other.is_some() || source.config.is_some() && config.backup.store.is_some();
         if !is_named && dev::is_own_store(&store) {
-            dev_store::check(source, &store, &config).await?;
+            same_cluster::refuse_foreign_dev_store(source, &store, &config).await?;
         } else if address::is_explicit() && other.is_none() {
-            dev_store::refuse_foreign(source, &store, &config, proof).await?;
+            same_cluster::refuse_foreign(source, &store, &config, proof).await?;
         } else if address::selection().is_some() && !is_named {
             let proof = proof.min(Proof::IfReachable);
-            dev_store::refuse_foreign(source, &store, &config, proof).await?;
+            same_cluster::refuse_foreign(source, &store, &config, proof).await?;
         }
         Ok((store, config))
     }

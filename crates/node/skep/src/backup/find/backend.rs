@@ -16,7 +16,7 @@ use skep_recovery::instances::{Cluster, Limits, Plan, Refusal, Restorer, Submiss
 use skep_recovery::past::PastError;
 
 use crate::address;
-use crate::backup::dev_store;
+use crate::backup::same_cluster;
 use crate::backup::store::Store;
 use crate::dev;
 use crate::failure::{Code, Failure};
@@ -50,7 +50,7 @@ pub async fn has_store(file: Option<&Path>, urls: &[&str]) -> Result<bool, Failu
         _ => {}
     }
     for url in urls {
-        if !dev_store::is_stopped_at(url, &config).await {
+        if !same_cluster::is_stopped_at(url, &config).await {
             return Ok(false);
         }
     }

@@ -11,7 +11,7 @@ mod lineage;
 mod opensearch;
 mod opensearch_sites;
 mod postgres_guide;
-mod pushed;
+pub mod pushed;
 mod random;
 mod rows;
 pub mod servers;

@@ -8,12 +8,24 @@ use super::{
 use crate::common::cluster::Cluster;
 use crate::common::orders::{create, deploy, each_once};
 use crate::common::{Place, SKEP, repository, text_of};
+use crate::guides::{exchanges, shows};
 
 const SCREEN_LINES: usize = 50;
 
 fn set_intervals(site: &mut Cluster, interval: &str) {
     site.set("ZEEBE_BROKER_DATA_BACKUP_CHECKPOINTINTERVAL", interval);
     site.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUSINTERVAL", interval);
+}
+
+#[track_caller]
+fn follow(terminal: &Place, block: &str) -> String {
+    let lines = Vec::from_iter(block.lines().map(str::trim));
+    let run = |(command, shown): (String, String)| {
+        let printed = run(terminal, &command);
+        assert!(shows(&shown, &printed), "{printed}\nnot\n{shown}");
+        printed
+    };
+    exchanges(&lines.join("\n")).into_iter().map(run).collect()
 }
 
 #[track_caller]
@@ -51,9 +63,12 @@ fn terminal(old: &Place, new: &Place) -> Place {
 fn the_runbook_recovers_every_acknowledged_instance() {
     let page =
         std::fs::read_to_string(repository().join("docs/guides/standby-runbook.md")).unwrap();
-    assert!(page.lines().count() <= SCREEN_LINES);
+    let steps = page.lines().take_while(|line| !line.starts_with('|'));
+    assert!(steps.count() <= SCREEN_LINES);
     let blocks = page.split("```").skip(1).step_by(2);
-    let blocks: Vec<_> = blocks.map(|it| it.strip_prefix("sh\n").unwrap()).collect();
+    let blocks: Vec<_> = blocks
+        .map(|it| it.strip_prefix("console\n").unwrap())
+        .collect();
     let [check, promote, rejoin, switch_back] = blocks[..] else {
         panic!("this test must run every block: {blocks:?}");
     };
@@ -75,16 +90,16 @@ fn the_runbook_recovers_every_acknowledged_instance() {
 
     let (old, new) = (&east.places[0], &west.places[0]);
     let terminal = terminal(old, new);
-    assert!(run(&terminal, check).contains("Data until"));
+    assert!(follow(&terminal, check).contains("Data until"));
     assert!(!is_active(new));
-    run(&terminal, promote);
+    follow(&terminal, promote);
     assert!(is_active(new));
     let later = create(new, 10);
 
     let _east = launch(old);
     await_standby(old, |_| true);
     assert!(!is_active(old));
-    let diverged = run(&terminal, rejoin);
+    let diverged = follow(&terminal, rejoin);
     assert!(diverged.contains("The list is complete"), "{diverged}");
     let restore = diverged
         .lines()
@@ -98,7 +113,7 @@ fn the_runbook_recovers_every_acknowledged_instance() {
     last.keys.extend(keys);
 
     await_caught_up(&east);
-    run(&terminal, switch_back);
+    follow(&terminal, switch_back);
     assert!(is_active(old) && !is_active(new));
     assert_eq!(each_once(&archived.and(last).and(later), old), 30);
 }

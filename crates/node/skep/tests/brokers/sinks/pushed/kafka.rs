@@ -22,7 +22,7 @@ const FAR_EXPIRY: u64 = 4_102_444_800;
 /// A Kafka server for one test. Its topics have two partitions.
 pub struct Kafka {
     /// Its plaintext listener; the next three ports are reserved too.
-    port: u16,
+    pub port: u16,
     server: Server,
 }
 

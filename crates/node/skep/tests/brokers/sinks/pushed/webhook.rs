@@ -32,7 +32,8 @@ fn receiver_of_the_webhook_guide_verifies_and_alerts() {
     let port = free_port().to_string();
     let guide = fs::read_to_string(repository().join("docs/guides/webhooks.md")).unwrap();
     let block = |language: &str| {
-        let (_, rest) = guide.split_once(&format!("```{language}\n")).unwrap();
+        let (_, rest) = guide.split_once(&format!("```{language} ")).unwrap();
+        let (_file, rest) = rest.split_once('\n').unwrap();
         rest.split_once("```").unwrap().0.replace("8000", &port)
     };
     let mut python = Command::new(repository().join(".tools/webhook-venv/bin/python"));

@@ -1,6 +1,5 @@
 //! Decides whether a store that a command has found, such as the folder of `skep dev`, holds the
 //! backups of the cluster that it addresses. It must not act on it for another cluster.
-//! Also waits for the folder's first backup.
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -9,7 +8,6 @@ use std::time::Duration;
 
 use http::Uri;
 use jiff::Timestamp;
-use skep_backup::BackupState;
 use skep_config::{BackupStoreConfig, BrokerConfig};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -24,30 +22,8 @@ use crate::failure::{Code, Failure};
 /// A closed port of this machine refuses at once.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A new broker takes its base backup within about a second.
-const FIRST_BACKUP_TIMEOUT: Duration = Duration::from_secs(15);
-const FIRST_BACKUP_INTERVAL: Duration = Duration::from_millis(100);
-
-/// Waits a while until the store has a completed backup. If none comes, the broker reports that.
-pub async fn await_first_backup(config: &BrokerConfig) {
-    let completed = async {
-        let store = Store::at(config.backup.store.as_ref()?, config.clone()).ok()?;
-        while !store
-            .list()
-            .await
-            .ok()?
-            .iter()
-            .any(|one| one.has_state(BackupState::Completed))
-        {
-            tokio::time::sleep(FIRST_BACKUP_INTERVAL).await;
-        }
-        Some(())
-    };
-    let _ = timeout(FIRST_BACKUP_TIMEOUT, completed).await;
-}
-
 /// Refuses the store of `skep dev` unless `--management` addresses its broker.
-pub async fn check(
+pub async fn refuse_foreign_dev_store(
     source: &BackupSource,
     store: &BackupStoreConfig,
     config: &BrokerConfig,
