@@ -4,8 +4,8 @@ use crate::format::Version;
 
 pub(crate) const PREVIEW: &str = "The import is a preview. Definitions, variables, jobs, incidents \
     and buffered messages of one partition were tried on real data. Timers, joins, multi-instance \
-    activities, subscriptions, calls, user tasks, decisions, forms, tenants and further partitions \
-    were tried only on generated states.";
+    activities, subscriptions, calls, user tasks, decisions, forms, tenants, further partitions and \
+    upgrades were tried only on generated states.";
 
 /// The last minor version and patch level that differ, and how.
 const DIFFERENCES: &[((u32, u32), &str)] = &[

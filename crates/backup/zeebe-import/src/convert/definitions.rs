@@ -12,7 +12,7 @@ use skep_engine::import::{self, DefinitionType, Deployed, Model};
 use skep_protocol::{Key, Tenant, values};
 
 use super::Conversion;
-use crate::error::{ImportError, PAUSE_AGAIN, Result};
+use crate::error::{ImportError, Result};
 use crate::format::{Record, Row, RowKey, fields, tables};
 use crate::limits::MODEL_CACHE_BYTES;
 use crate::output::Rows;
@@ -117,9 +117,17 @@ fn deployed(
     }
     Ok(match of {
         DefinitionType::Process => {
-            let states = [("", false), ("ACTIVE", false), ("PENDING_DELETION", true)];
+            // A deletion sets PENDING_DELETION and removes the row in one transaction. In a stored
+            // row, the mark has leaked from an earlier deletion to a version that Zeebe executes.
+            let states = [
+                ("", false),
+                ("ACTIVE", false),
+                ("PENDING_DELETION", false),
+                ("DRAINING", true),
+            ];
             if record.variant("state", &states)? {
-                let problem = format!("process definition {key} is being deleted. {PAUSE_AGAIN}");
+                let way_on = tables::END_INSTANCES;
+                let problem = format!("process definition {key} is being deleted. {way_on}");
                 return Err(ImportError::Refused(problem));
             }
             Deployed::Process(with_resource!(Process {

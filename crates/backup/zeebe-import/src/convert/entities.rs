@@ -7,6 +7,9 @@ use skep_protocol::values::{self, IncidentErrorType, JobKind, JobListenerEventTy
 use crate::error::Result;
 use crate::format::{Record, Row, fields};
 
+/// A field of Zeebe 1.0's subscriptions, which later versions keep without reading it.
+const SENT_TIME: &str = "commandSentTime";
+
 /// A job. Its deadline and the end of its back-off are those of its last activation and failure.
 pub(super) fn job(row: &Row, state: &Row) -> Result<StoredJob> {
     let record = row
@@ -87,7 +90,7 @@ pub(super) fn timer(row: &Row) -> Result<(Key, values::Timer)> {
 pub(super) fn process_subscription(
     row: &Row,
 ) -> Result<(Key, values::ProcessMessageSubscription, bool)> {
-    let mut outer = row.record(&["record", "state", "key"])?;
+    let mut outer = row.record(&["record", "state", "key", SENT_TIME])?;
     let record = outer.nested("record", fields::PROCESS_SUBSCRIPTION)?;
     let subscription = values::ProcessMessageSubscription {
         process_instance_key: record.number("processInstanceKey")?,
@@ -115,12 +118,12 @@ pub(super) fn process_subscription(
 /// The side of a message subscription on the message's partition: its key, its correlation key, and
 /// whether a message is on its way.
 pub(super) fn message_subscription(row: &Row) -> Result<(Key, String, bool)> {
-    let mut outer = row.record(&["record", "key", "correlating"])?;
+    let mut outer = row.record(&["record", "key", "correlating", SENT_TIME])?;
     let record = outer.nested("record", fields::MESSAGE_SUBSCRIPTION)?;
     Ok((
         outer.key("key")?,
         record.text("correlationKey")?,
-        outer.flag("correlating")?,
+        outer.flag_or("correlating", false)?,
     ))
 }
 

@@ -18,6 +18,9 @@ use crate::output::Rows;
 use crate::report::{Subject, Totals};
 use crate::source::Partition;
 
+const BANNED: &str = "is banned: Zeebe does not process it after an internal error. Cancel it in \
+    Zeebe or leave it out with --skip-refused, and start it again if it is needed";
+
 pub(super) fn convert_if_root(
     conversion: &mut Conversion<'_>,
     definitions: &mut Definitions<'_>,
@@ -30,18 +33,7 @@ pub(super) fn convert_if_root(
     }
     partition.mark_taken(row);
     let mut nodes = tree::read(conversion, partition, root)?;
-    let mut problem = None;
-    for index in 0..nodes.len() {
-        check_keys(conversion, partition.id, &nodes[index].element)?;
-        if let Err(reason) = prepare(conversion, definitions, &mut nodes, index)? {
-            let (node, id) = (&nodes[index], &nodes[index].element.instance.element_id);
-            problem = Some(match node.is_process() {
-                true => format!("the instance of '{id}' {reason}"),
-                false => format!("'{id}' of '{}' {reason}", node.process_id),
-            });
-            break;
-        }
-    }
+    let problem = prepare_all(conversion, definitions, partition.id, &mut nodes)?.err();
     let processes = nodes.iter().filter(|node| node.is_process());
     let processes = Vec::from_iter(processes.map(|it| (it.tenant.clone(), it.process_id.clone())));
     let key = nodes[0].element.key;
@@ -61,6 +53,33 @@ pub(super) fn convert_if_root(
         conversion.refuse(Subject::Instance, tenant, id, reason, key);
     }
     Ok(())
+}
+
+/// Checks and completes the nodes of a tree, up to the first reason to refuse it.
+fn prepare_all(
+    conversion: &mut Conversion<'_>,
+    definitions: &mut Definitions<'_>,
+    partition: u32,
+    nodes: &mut [Node],
+) -> Result<Checked> {
+    let refuse = |node: &Node, reason: &str| {
+        let id = &node.element.instance.element_id;
+        Ok(Err(match node.is_process() {
+            true => format!("the instance of '{id}' {reason}"),
+            false => format!("'{id}' of '{}' {reason}", node.process_id),
+        }))
+    };
+    // A ban comes first: it stops a tree anywhere, and Zeebe ignores the remedies of other reasons.
+    if let Some(banned) = nodes.iter().find(|node| node.is_banned) {
+        return refuse(banned, BANNED);
+    }
+    for index in 0..nodes.len() {
+        check_keys(conversion, partition, &nodes[index].element)?;
+        if let Err(reason) = prepare(conversion, definitions, nodes, index)? {
+            return refuse(&nodes[index], &reason);
+        }
+    }
+    Ok(Ok(()))
 }
 
 fn check_keys(
@@ -204,6 +223,10 @@ fn body(nodes: &mut [Node], index: usize, model: &MultiInstance, now_ms: u64) ->
         return Ok(());
     }
     let mut counts = element.instance.repetition.unwrap_or_default();
+    if nodes[index].lacks_counts {
+        let others = counts.terminated.saturating_add(element.instance.children);
+        counts.completed = counts.completed.max(counts.counter.saturating_sub(others));
+    }
     let ended = u64::from(counts.completed) + u64::from(counts.terminated);
     if ended + u64::from(element.instance.children) != u64::from(counts.counter) {
         return Err(inconsistent("has counts of repetitions that do not add up"));

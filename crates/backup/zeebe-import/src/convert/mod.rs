@@ -213,7 +213,7 @@ fn add_tables(report: &mut Report, partition: &Partition) {
                 }
                 "omitted"
             }
-            Treatment::Unfinished(_) => unreachable!("such a partition is not opened"),
+            Treatment::Unfinished(..) => unreachable!("such a partition is not opened"),
         };
         report.tables.push(TableReport {
             number,

@@ -34,6 +34,11 @@ pub(super) struct Node {
     pub counted_children: i32,
     /// Zeebe's count of the tokens on its sequence flows, those at joins included.
     pub counted_tokens: i32,
+    /// Whether it is a multi-instance body from before 8.1, when Zeebe began to count the
+    /// repetitions that start and end.
+    pub lacks_counts: bool,
+    /// Whether it is a banned process instance.
+    pub is_banned: bool,
     /// The event sub-process that has interrupted it.
     pub interrupting_id: String,
     /// The number of listener jobs that were created in the current step.
@@ -119,6 +124,8 @@ impl Node {
             message_sides: Vec::new(),
             counted_children: outer.number("childCount")?,
             counted_tokens: outer.number("activeSequenceFlows")?,
+            lacks_counts: outer.number_or("childActivatedCount", 0_u32)? < repetition.counter,
+            is_banned: false,
             interrupting_id: outer.text_or_empty("interruptingElementId")?,
             listener_jobs: outer.number_or("executionListenerIndex", 0)?,
             is_starting: false,
@@ -440,9 +447,7 @@ impl Reader<'_> {
         let (partition, key) = (self.partition, self.key());
         // Process instances are listed as the children of -1.
         partition.take(RowKey::of(tables::CHILDREN, Key::NONE).key(key))?;
-        if partition.get(RowKey::of(tables::BANNED, key))?.is_some() {
-            self.node.note("is banned: Zeebe does not process it after an internal error. Start it again as a new instance");
-        }
+        self.node.is_banned = partition.get(RowKey::of(tables::BANNED, key))?.is_some();
         if let Some(row) = partition.take(RowKey::of(tables::START_KEYS, key))? {
             let correlation_key = row.text()?;
             let lock = RowKey::new(tables::START_LOCKS)

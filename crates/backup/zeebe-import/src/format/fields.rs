@@ -104,7 +104,7 @@ pub(crate) const COMPENSATION: Fields = &[
 #[rustfmt::skip]
 pub(crate) const PROCESS: Fields = &[
     "version", "key", "bpmnProcessId", "resourceName", "resource", "state", "tenantId",
-    "deploymentKey", "versionTag",
+    "deploymentKey", "versionTag", "deleteHistory",
 ];
 
 #[rustfmt::skip]

@@ -1,6 +1,7 @@
 //! Zeebe's tables ("column families"), and what the import does with each.
 
 use super::Version;
+use super::key::{split_number, split_text};
 
 /// What happens to the rows of a table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -11,8 +12,8 @@ pub(crate) enum Treatment {
     Derived,
     /// Data without a place in a backup of Skep; the report names it.
     Omitted(&'static str),
-    /// Work that Zeebe has to finish first.
-    Unfinished(&'static str),
+    /// Work that Zeebe has to finish first, and what to do if it does not.
+    Unfinished(&'static str, &'static str),
 }
 
 /// A known table.
@@ -94,11 +95,21 @@ impl Moved {
 
 use Treatment::{Converted, Derived, Omitted, Unfinished};
 
-const DISTRIBUTION: Treatment =
-    Unfinished("a deployment, signal or other command has not reached all partitions");
+/// The way out if a definition cannot be deleted yet.
+pub(crate) const END_INSTANCES: &str =
+    "Let the instances of the deleted definition end in Zeebe, or cancel or migrate them there";
+
+const DISTRIBUTION: Treatment = Unfinished(
+    "a deployment, signal or other command has not reached all partitions",
+    "A deletion waits for the instances of its definition: end them. Otherwise, let all instances end in Zeebe",
+);
+const DELETION: Treatment = Unfinished("a process definition is being deleted", END_INSTANCES);
 const IDENTITY: Treatment = Omitted("users, groups, roles, authorizations and tenant members");
 const REQUESTS: Treatment = Omitted("open requests of clients that wait for a result");
-const BATCH: Treatment = Unfinished("a batch operation is running or suspended");
+const BATCH: Treatment = Unfinished(
+    "a batch operation is running or suspended",
+    "Resume or cancel the batch operation",
+);
 
 /// Number, first and last minor version, name, treatment. The first matching entry counts.
 #[rustfmt::skip]
@@ -151,16 +162,15 @@ const TABLES: &[(u64, u32, u32, &str, Treatment)] = &[
     (47, 1, 8, "DMN_DECISION_KEY_BY_DECISION_REQUIREMENTS_KEY", Derived),
     (48, 1, 1, "MESSAGE_STATS", Derived),
     (49, 1, 1, "PROCESS_INSTANCE_KEY_BY_DEFINITION_KEY", Derived),
-    (50, 1, 1, "MIGRATIONS_STATE", Derived),
     (48, 2, 8, "DMN_DECISION_KEY_BY_DECISION_ID_AND_VERSION", Derived),
     (49, 2, 8, "DMN_DECISION_REQUIREMENTS_KEY_BY_DECISION_REQUIREMENT_ID_AND_VERSION", Derived),
     (50, 2, 8, "SIGNAL_SUBSCRIPTION_BY_NAME_AND_KEY", Converted),
     (51, 2, 8, "SIGNAL_SUBSCRIPTION_BY_KEY_AND_NAME", Derived),
     (52, 2, 8, "PENDING_DISTRIBUTION", DISTRIBUTION),
     (53, 2, 8, "COMMAND_DISTRIBUTION_RECORD", Derived),
-    (54, 2, 8, "MESSAGE_STATS", Derived),
-    (55, 2, 8, "PROCESS_INSTANCE_KEY_BY_DEFINITION_KEY", Derived),
-    (56, 2, 8, "MIGRATIONS_STATE", Derived),
+    (54, 1, 8, "MESSAGE_STATS", Derived),
+    (55, 1, 8, "PROCESS_INSTANCE_KEY_BY_DEFINITION_KEY", Derived),
+    (56, 1, 8, "MIGRATIONS_STATE", Derived),
     (57, 3, 8, "PROCESS_VERSION", Converted),
     (58, 3, 8, "PROCESS_CACHE", Converted),
     (59, 3, 8, "PROCESS_CACHE_BY_ID_AND_VERSION", Derived),
@@ -229,7 +239,29 @@ const TABLES: &[(u64, u32, u32, &str, Treatment)] = &[
     (123, 8, 8, "SCALING_STARTED_AT", Derived),
     (124, 8, 8, "RUNTIME_INSTRUCTIONS", Converted),
     (125, 5, 8, "MULTI_INSTANCE_INPUT_COLLECTION", Converted),
+    (159, 8, 8, "PENDING_PROCESS_DELETIONS_PER_PARTITION", DELETION),
 ];
+
+/// The number of the table that a row belongs to.
+///
+/// Zeebe 8.1.16 to 8.1.22 note their migrations in table 50, where 8.2 and 8.3 have signal
+/// subscriptions. Only late patches move the notes. Their keys are a text without a number.
+pub(crate) fn of_row(key: &[u8]) -> u64 {
+    match split_number(key) {
+        Some((50, fields)) if matches!(split_text(fields), Some((_, []))) => MIGRATIONS,
+        Some((number, _)) => number.cast_unsigned(),
+        None => u64::MAX,
+    }
+}
+
+/// For a table of pending distributions, the table with their commands by the same first key.
+pub(crate) fn commands_of(table: u64) -> Option<u64> {
+    match table {
+        14 => Some(15),
+        52 | 98 => Some(53),
+        _ => None,
+    }
+}
 
 /// The table with this number in a version.
 pub(crate) fn table(version: Version, number: u64) -> Option<Table> {

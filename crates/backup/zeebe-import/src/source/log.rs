@@ -133,7 +133,7 @@ pub(super) fn message(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
 }
 
 /// A variable field of an SBE message.
-fn variable(bytes: &[u8]) -> Option<&[u8]> {
+pub(super) fn variable(bytes: &[u8]) -> Option<&[u8]> {
     bytes.get(4..)?.get(..u32_at(bytes, 0)? as usize)
 }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use prost::Message;
 
-use super::log::{i64_at, message};
+use super::log::{i64_at, message, variable};
 use crate::error::{ImportError, Result};
 use crate::limits::METADATA_BYTES_MAX;
 
@@ -71,23 +71,52 @@ pub(super) fn partition_count(data_directory: &Path) -> Result<Option<u32>> {
     Ok(count.flatten())
 }
 
-fn raft_file(directory: &Path, partition: u32, extension: &str) -> PathBuf {
-    directory.join(format!("raft-partition-partition-{partition}.{extension}"))
+/// Decodes the fixed fields and the rest of a Raft file; `None` if Zeebe has stored nothing in it.
+fn decode_raft<T>(
+    directory: &Path,
+    (partition, extension): (u32, &str),
+    read: impl FnOnce(&[u8], &[u8]) -> Option<T>,
+) -> Result<Option<T>> {
+    let path = directory.join(format!("raft-partition-partition-{partition}.{extension}"));
+    let decoded = decode(&path, |bytes| {
+        // Zeebe creates the file with zeros.
+        if bytes.iter().all(|&byte| byte == 0) {
+            return Some(None);
+        }
+        let (fields, rest) = message(bytes.strip_prefix(&[1])?)?;
+        read(fields, rest).map(Some)
+    })?;
+    Ok(decoded.flatten())
 }
 
-/// The number of replicas in a replica's Raft configuration.
-pub(super) fn replica_count(directory: &Path, partition: u32) -> Result<Option<usize>> {
-    decode(&raft_file(directory, partition, "conf"), |bytes| {
-        // The list of members begins with the length of one, and their number.
-        let (_, members) = message(bytes.strip_prefix(&[1])?)?;
-        Some(usize::from(*members.get(2)?)).filter(|&count| count > 0)
+/// The members of a partition, as one replica knows them.
+pub(super) struct Configuration {
+    /// The index of the entry that has changed them last.
+    pub index: i64,
+    /// The ids of their brokers.
+    pub members: Vec<String>,
+}
+
+pub(super) fn configuration(directory: &Path, partition: u32) -> Result<Option<Configuration>> {
+    decode_raft(directory, (partition, "conf"), |fields, list| {
+        // The list begins with the length of a member's fixed fields, and the number of members.
+        let (&[low, high, count], mut rest) = list.split_first_chunk()?;
+        let mut members = Vec::new();
+        for _ in 0..count {
+            rest = rest.get(u16::from_le_bytes([low, high]).into()..)?;
+            let id = variable(rest)?;
+            members.push(String::from_utf8_lossy(id).into_owned());
+            rest = rest.get(4 + id.len()..)?;
+        }
+        let index = i64_at(fields, 0)?;
+        (count > 0).then_some(Configuration { index, members })
     })
 }
 
 /// The index of the last entry that a replica has flushed to its log.
 pub(super) fn flushed_index(directory: &Path, partition: u32) -> Result<Option<i64>> {
-    decode(&raft_file(directory, partition, "meta"), |bytes| {
-        i64_at(message(bytes.strip_prefix(&[1])?)?.0, 8)
+    decode_raft(directory, (partition, "meta"), |fields, _| {
+        i64_at(fields, 8)
     })
 }
 

@@ -30,26 +30,45 @@ pub(crate) struct Partition {
     database: Database,
 }
 
+/// Whether a table has only distributions that lack their commands. Zeebe neither sends nor removes
+/// those.
+fn is_abandoned(database: &Database, table: u64) -> Result<bool> {
+    let Some(commands) = tables::commands_of(table) else {
+        return Ok(false);
+    };
+    for row in database.scan(&RowKey::new(table).bytes) {
+        let mut command = RowKey::new(commands).bytes;
+        command.extend(row?.0.iter().skip(8).take(8));
+        if database.get(&command)?.is_some() {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
 impl Partition {
     /// Counts all rows, which also verifies all checksums.
     pub(super) fn open(id: u32, database: Database, version: Version) -> Result<Partition> {
         let mut counts: BTreeMap<u64, u64> = BTreeMap::new();
         for row in database.scan(&[]) {
-            let table = row?.0.first_chunk().map(|it| u64::from_be_bytes(*it));
-            *counts.entry(table.unwrap_or(u64::MAX)).or_default() += 1;
+            *counts.entry(tables::of_row(&row?.0)).or_default() += 1;
         }
         let mut accounts = BTreeMap::new();
         for (number, rows) in counts {
-            let table = tables::table(version, number).ok_or_else(|| {
+            let mut table = tables::table(version, number).ok_or_else(|| {
                 ImportError::Refused(format!(
                     "partition {id} has {rows} rows in table {number}, which is unknown in Zeebe {version}. Report it, or let the instances end in Zeebe"
                 ))
             })?;
-            if let Treatment::Unfinished(work) = table.treatment {
-                return Err(ImportError::Refused(format!(
-                    "partition {id}: {work} (table {}). {PAUSE_AGAIN}",
-                    table.name
-                )));
+            if let Treatment::Unfinished(work, way_on) = table.treatment {
+                if !is_abandoned(&database, number)? {
+                    return Err(ImportError::Refused(format!(
+                        "partition {id}: {work} (table {}). {PAUSE_AGAIN}. If it stays so: {way_on}",
+                        table.name
+                    )));
+                }
+                // Nothing takes these rows, so they are named as orphans.
+                table.treatment = Treatment::Converted;
             }
             let taken = RefCell::default();
             accounts.insert(number, Account { table, rows, taken });
@@ -83,8 +102,11 @@ impl Partition {
     pub fn scan(&self, prefix: &RowKey) -> impl Iterator<Item = Result<Row>> + use<'_> {
         let account = self.accounts.get(&prefix.table);
         let scan = account.map(|account| (account.table, self.database.scan(&prefix.bytes)));
+        let number = prefix.table;
         scan.into_iter().flat_map(move |(table, scan)| {
-            scan.map(move |row| {
+            let own =
+                scan.filter(move |row| !matches!(row, Ok(it) if tables::of_row(&it.0) != number));
+            own.map(move |row| {
                 let (key, value) = row?;
                 Ok(Row {
                     partition: self.id,

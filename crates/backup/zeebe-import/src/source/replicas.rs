@@ -188,21 +188,31 @@ fn proof_by_logs(
     logs: &[LogEnd],
     position: i64,
 ) -> Result<Proof> {
-    let (mut complete, mut count) = (0, 1);
+    let (mut brokers, mut configurations) = (Vec::new(), Vec::new());
     for ((replica, broker), log) in replicas.iter().zip(logs) {
-        let configured = metadata::replica_count(replica, partition)?;
+        let configuration = metadata::configuration(replica, partition)?;
         let flushed = metadata::flushed_index(replica, partition)?;
-        if let (Some(configured), Some(flushed), Some(index)) = (configured, flushed, log.index) {
-            count = count.max(configured);
-            let is_identified = broker.is_some() || configured == 1;
-            complete += usize::from(is_identified && flushed <= index.cast_signed());
+        if let (Some(_), Some(flushed), Some(index)) = (&configuration, flushed, log.index) {
+            brokers.extend((flushed <= index.cast_signed()).then_some(broker));
         }
+        configurations.extend(configuration);
     }
-    if count == 1 && complete > 1 {
+    // Scaling can leave a replica behind. Its log says nothing about what was committed since.
+    let newest = configurations
+        .into_iter()
+        .max_by_key(|it| (it.index, it.members.len()));
+    let members = newest.map_or_else(Vec::new, |it| it.members);
+    let count = members.len();
+    if count == 1 && brokers.len() > 1 {
         return Err(ImportError::Arguments(format!(
-            "partition {partition} has one replica, but {complete} directories have it. Give the directories of one cluster"
+            "partition {partition} has one replica, but {} directories have it. Give the directories of one cluster, without the replicas that scaling has left on other brokers than {}",
+            brokers.len(),
+            members[0]
         )));
     }
+    let is_member =
+        |id: &&&Option<String>| id.as_ref().map_or(count == 1, |id| members.contains(id));
+    let complete = brokers.iter().filter(is_member).count();
     let problem = if complete == 0 {
         "its log is missing or incomplete, or lacks its .conf, .meta or .lock file".to_owned()
     } else if !quorum::is_majority(complete, count) {

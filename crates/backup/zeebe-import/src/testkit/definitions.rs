@@ -76,6 +76,14 @@ impl Zeebe {
         });
     }
 
+    /// Sets the state of a version, with the field that came with `DRAINING`.
+    pub fn set_process_state(&mut self, process: Process, state: &str) {
+        self.change(&key!(58, process.tenant, process.key), |record| {
+            *field(record, "state") = state.into();
+            *field(record, "deleteHistory") = false.into();
+        });
+    }
+
     /// Deploys a graph with one decision as `<graph>.dmn`, and returns the decision's key. Their
     /// names equal their ids.
     pub fn deploy_decision(&mut self, graph: &str, id: &str, xml: &str) -> i64 {

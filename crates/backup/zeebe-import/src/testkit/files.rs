@@ -101,7 +101,7 @@ impl Zeebe {
         let file = |end| directory.join(format!("raft-partition-partition-{partition}{end}"));
         fs::write(file("-1.log"), self.segment())?;
         fs::write(file(".conf"), self.configuration())?;
-        let last_index = self.log.len() as i64 + 1;
+        let last_index = self.log.len() as i64 + self.first_index;
         let meta = sbe([6, 8, 3], &bytes!(1_i64, last_index), &[b"0"]);
         fs::write(file(".meta"), [&[1], &meta[..], &[0; 226]].concat())?;
         if self.minor >= 4 {
@@ -126,7 +126,8 @@ impl Zeebe {
 
     fn configuration(&self) -> Vec<u8> {
         let mut file = vec![1];
-        file.extend(sbe([5, 8, 3], &bytes!(0_i64, 0_i64, NOW, 0_u8), &[]));
+        let fixed = bytes!(self.configuration_index, 0_i64, NOW, 0_u8);
+        file.extend(sbe([5, 8, 3], &fixed, &[]));
         file.extend(bytes!(9_u16, self.brokers));
         for broker in 0..self.brokers {
             file.extend(bytes!(3_u8, NOW, 1_u32, b'0' + broker));
@@ -139,7 +140,7 @@ impl Zeebe {
     /// A segment with a leader's initial entry, and an entry for each record.
     fn segment(&self) -> Vec<u8> {
         let version = if self.minor >= 3 { 2 } else { 1 };
-        let mut descriptor = bytes!(1_i64, 1_i64, 128_u32 << 20);
+        let mut descriptor = bytes!(1_i64, self.first_index, 128_u32 << 20);
         descriptor.resize(if self.minor >= 3 { 32 } else { 20 }, 0);
         let descriptor = sbe([3, 7, version], &descriptor, &[]);
         let head = sbe([4, 7, version], &bytes!(checksum(&descriptor)), &[]);
@@ -151,7 +152,8 @@ impl Zeebe {
             let entry = [sbe([1, 8, 3], &bytes!(1_i64, 0_u8), &[]), batch];
             (it.position, entry.concat())
         });
-        for (index, (position, entry)) in (1_i64..).zip([initial].into_iter().chain(entries)) {
+        let entries = [initial].into_iter().chain(entries);
+        for (index, (position, entry)) in (self.first_index..).zip(entries) {
             let frame = sbe([2, 7, version], &bytes!(index, position), &[&entry]);
             let head = bytes!(checksum(&frame), frame.len() as u32);
             file.extend([vec![1], sbe([1, 7, version], &head, &[]), frame].concat());

@@ -31,6 +31,7 @@ mod events;
 mod files;
 mod instances;
 mod tasks;
+mod upgrade;
 
 use std::collections::BTreeMap;
 
@@ -69,6 +70,10 @@ pub struct Zeebe {
     pub brokers: u8,
     /// The records in the log of each partition.
     pub log: Vec<Logged>,
+    /// The index of the log's first entry, which is above 1 after a compaction.
+    pub first_index: i64,
+    /// The index of the entry that has last changed the members of each partition.
+    pub configuration_index: i64,
     /// The highest version and its key, by table, tenant and id.
     latest: BTreeMap<(i64, &'static str, String), (i64, i64)>,
 }
@@ -191,6 +196,8 @@ impl Zeebe {
                 Logged::command(POSITION, -1),
                 Logged::event(POSITION + 1, POSITION),
             ],
+            first_index: 1,
+            configuration_index: 0,
             latest: BTreeMap::new(),
         };
         let position = record! {minor; lastProcessPosition: POSITION};

@@ -21,10 +21,12 @@ macro_rules! scenarios {
 mod definitions;
 mod events;
 mod harness;
+mod leftovers;
 mod mutations;
 mod refusals;
 mod rocksdb;
 mod scopes;
 mod sources;
 mod tasks;
+mod upgrades;
 mod upload;

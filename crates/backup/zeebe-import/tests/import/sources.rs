@@ -103,7 +103,7 @@ fn state_that_is_unknown_or_unfinished_stops_the_import() {
         ("Refused", "table 96, which is unknown", |z, _| z.route(2, 2)),
         ("Refused", "unknown field 'novelty'", |z, job| z.set_job(job, "novelty", 1)),
         ("Refused", "unknown jobState 'NEW'", |z, job| z.set(17, job, "jobState", "NEW")),
-        ("Refused", "has not reached all partitions", |z, job| z.mark(52, job)),
+        ("Refused", "has not reached all partitions", |z, job| { z.mark(52, job); z.mark(53, job) }),
         ("Refused", "differ in definition", |z, _| { let mut other = Zeebe::new(5, 2); other.deploy("p", &with_task().end_at("other").xml()); z.states[1] = other.states.remove(1); }),
         ("Refused", "belongs on partition 2", |z, _| { z.message_partitions = 1; z.publish("m", ON_2, "", "{}"); }),
         ("Refused", "lags", |z, _| z.log.push(Logged::event(POSITION + 3, POSITION + 2))),
@@ -168,6 +168,102 @@ fn prepared_segment_is_ignored_unless_it_should_have_entries() {
         let erased = outcome(&zeebe, |it| write(it, LOG, length));
         assert_fails(erased, "Damaged", "has flushed the entries");
     }
+}
+
+#[test]
+fn compacted_log_may_begin_with_an_older_version() {
+    let mut old = Zeebe::new(1, 2);
+    (old.first_index, old.log) = (1_000, vec![Logged::command(POSITION - 1, -1)]);
+    let other = tempfile::tempdir().unwrap();
+    let old = old.write(other.path()).unwrap()[0].join(REPLICA).join(LOG);
+    let compact = |request: &mut Request| {
+        for replica in request.directories.iter().map(|it| it.join(REPLICA)) {
+            let segment = |end| replica.join(format!("raft-partition-partition-2-{end}"));
+            fs::rename(replica.join(LOG), segment("10.log")).unwrap();
+            fs::copy(&old, segment("9.log")).unwrap();
+            fs::copy(&old, segment("8.log_0-deleted")).unwrap();
+        }
+    };
+    let (mut zeebe, _) = cluster();
+    zeebe.first_index = 1_002;
+    assert_eq!(outcome(&zeebe, compact), Ok(Proof::Logs));
+    zeebe.first_index = 1_003;
+    assert_fails(outcome(&zeebe, compact), "Damaged", "entries are missing");
+}
+
+#[test]
+fn other_snapshots_and_files_are_ignored() {
+    let litter = |request: &mut Request| {
+        let (data, replica) = (
+            &request.directories[0],
+            request.directories[0].join(REPLICA),
+        );
+        let partitions = data.join("raft-partition/partitions");
+        for directory in [data, &partitions, &replica, &replica.join("snapshots")] {
+            fs::create_dir(directory.join("lost+found")).unwrap();
+        }
+        for name in [
+            ".processorPaused",
+            ".exporterPaused",
+            "snapshots/1-1-1-1.checksum",
+        ] {
+            fs::write(replica.join(name), "").unwrap();
+        }
+        let names = [
+            "snapshots/1-1-1-1",
+            "snapshots/9-1-900-900-0-5e",
+            "pending/9-1-900-900-1",
+            "bootstrap-snapshots/1-1-0-0-0",
+        ];
+        for name in names {
+            skep_zeebe_import::rocksdb::testkit::write(&replica.join(name), [].into_iter())
+                .unwrap();
+        }
+        // Its transfer was interrupted.
+        fs::remove_file(replica.join(names[1]).join("CURRENT")).unwrap();
+    };
+    assert_eq!(outcome(&cluster().0, litter), Ok(Proof::Logs));
+}
+
+#[test]
+fn replica_that_was_removed_is_no_part_of_a_majority() {
+    let (mut zeebe, _) = cluster();
+    let (mut before, other) = (zeebe.clone(), tempfile::tempdir().unwrap());
+    (before.brokers, zeebe.configuration_index) = (7, 2);
+    let before = before.write(other.path()).unwrap();
+    let given = |current: usize, removed: usize| {
+        outcome(&zeebe, |request| {
+            request.directories.truncate(current);
+            request
+                .directories
+                .extend_from_slice(&before[3..3 + removed]);
+        })
+    };
+    assert_fails(given(1, 3), "Refused", "only 1 of its 3 replicas");
+    assert_eq!(given(2, 1), Ok(Proof::Logs));
+}
+
+#[test]
+fn replica_that_has_never_joined_is_ignored() {
+    let unconfigured = |request: &mut Request| {
+        let replica = request.directories[2].join(REPLICA);
+        fs::remove_dir_all(&replica).unwrap();
+        fs::create_dir(&replica).unwrap();
+        for name in ["conf", "meta"].map(|it| format!("raft-partition-partition-2.{it}")) {
+            fs::write(replica.join(name), [0; 32]).unwrap();
+        }
+    };
+    assert_eq!(outcome(&cluster().0, unconfigured), Ok(Proof::Logs));
+}
+
+#[test]
+fn backup_of_zeebe_is_refused_with_the_way_on() {
+    let backup = |request: &mut Request| {
+        request.directories = vec![request.work_directory.join("backups")];
+        fs::create_dir_all(request.directories[0].join("1/7/0/segments")).unwrap();
+    };
+    let way_on = "restore the backup with Zeebe first";
+    assert_fails(outcome(&cluster().0, backup), "Arguments", way_on);
 }
 
 #[test]
