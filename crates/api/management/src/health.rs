@@ -17,7 +17,7 @@ use crate::{Health, Node};
 
 fn up(health: &Health, probe: &str) -> Option<bool> {
     Some(match probe {
-        "startup" => health.started,
+        "startup" => health.started || health.is_past_elections,
         "liveness" | "live" => health.alive,
         "readiness" | "ready" => health.ready && health.alive,
         "status" | "health" => health.started && health.alive,

@@ -31,6 +31,8 @@ pub trait Node: Send + Sync + 'static {
 pub struct Health {
     /// Whether everything has started.
     pub started: bool,
+    /// Whether it has listened for longer than elections take, so that a restart would not help.
+    pub is_past_elections: bool,
     /// Whether it accepts requests.
     pub ready: bool,
     /// Whether no part of it has failed permanently.

@@ -1,8 +1,7 @@
 //! Starts and stops a broker.
 
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, mpsc};
+use std::sync::{Arc, OnceLock, mpsc};
 use std::time::Duration;
 
 use futures::FutureExt as _;
@@ -163,7 +162,7 @@ impl Broker {
         let counted = (Arc::clone(&metrics.calls), &certificates);
         let api = (Api::clone(&management), counted);
         let (listening, apis) = serve(&config, network, api, monitor).await?;
-        node.is_listening.store(true, Ordering::Release);
+        node.listening_since.get_or_init(tokio::time::Instant::now);
         servers.extend(watch_site(&config, &node, &stopped));
         Ok(Broker {
             listening,
@@ -407,7 +406,7 @@ fn managed(
         in_place,
         membership: Arc::clone(&shared.membership),
         restorations: Restorations::new(config, request_timeout(config)),
-        is_listening: AtomicBool::new(false),
+        listening_since: OnceLock::new(),
     })
 }
 

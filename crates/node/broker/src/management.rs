@@ -9,8 +9,7 @@ pub mod site;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use futures::future::{BoxFuture, join_all};
 use skep_admin::RequestError;
@@ -61,6 +60,9 @@ const LEADER_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(5);
 /// Pause before a partition without a leader is asked again.
 const LEADER_PAUSE: std::time::Duration = std::time::Duration::from_millis(10);
 
+/// How long the startup probe waits for leaders. Scripts expect them, but a restart brings no quorum.
+const ELECTION_WAIT: std::time::Duration = std::time::Duration::from_secs(10);
+
 /// Implements the management API for this node.
 pub struct ManagedNode {
     /// The partitions of this node.
@@ -105,8 +107,8 @@ pub struct ManagedNode {
     pub scaling: Arc<Scaling>,
     /// Restores individual instances.
     pub restorations: instances::Restorations,
-    /// Whether the ports for clients are bound, which happens after the management port.
-    pub is_listening: AtomicBool,
+    /// When the ports for clients were bound, which happens after the management port.
+    pub listening_since: OnceLock<Instant>,
 }
 
 impl ManagedNode {
@@ -403,12 +405,14 @@ impl Node for ManagedNode {
     fn health(&self) -> Health {
         let partitions = &self.partitions;
         let mut all = partitions.iter();
-        let is_listening = self.is_listening.load(Ordering::Acquire);
+        let is_listening = self.listening_since.get().is_some();
         let waits = self.membership.awaits_decision();
         Health {
             // A startup probe must not end a broker that waits for an operator.
             started: is_listening
                 && (waits || partitions.iter().all(|one| partitions.is_settled(&one))),
+            is_past_elections: (self.listening_since.get())
+                .is_some_and(|it| it.elapsed() >= ELECTION_WAIT),
             // A spare broker serves clients if it reaches its cluster.
             ready: is_listening
                 && !waits
@@ -420,7 +424,7 @@ impl Node for ManagedNode {
     }
 
     fn is_active(&self) -> bool {
-        self.is_listening.load(Ordering::Acquire)
+        self.listening_since.get().is_some()
             && self.site.is_active()
             && !self.membership.awaits_decision()
     }

@@ -299,9 +299,10 @@ impl Partitions {
         partition.is_joining() || partition.failure().is_some() || self.is_led(partition.id)
     }
 
-    /// Whether a replica leads, or follows a leader and could replace it.
+    /// Whether a replica leads, or follows a leader and could replace it. A rolling update stops the
+    /// next broker then. A later lag does not count: it would take clients away under load.
     pub fn is_ready(&self, partition: &Partition) -> bool {
-        let votes = |raft: &RaftHandle| !raft.is_non_voting();
+        let votes = |raft: &RaftHandle| !raft.is_non_voting() && raft.has_caught_up();
         partition.is_joining()
             || partition.failure().is_none()
                 && self.is_settled(partition)

@@ -304,6 +304,11 @@ impl RaftHandle {
         is_learner || self.voting_rights.is_non_voting() || self.has_diverged()
     }
 
+    /// Whether this member has had all committed entries at some time since its start.
+    pub fn has_caught_up(&self) -> bool {
+        self.voting_rights.has_caught_up() || self.stats.has_led()
+    }
+
     /// Whether there are other members that could lead.
     pub fn has_others(&self) -> bool {
         let is_other = |voter: &u64| *voter != self.node_id;

@@ -156,6 +156,8 @@ pub(crate) struct VotingRights {
     surveyed: AtomicBool,
     /// Whether it has followed a leader since its start.
     followed: AtomicBool,
+    /// Whether it has had all committed entries at some time since its start.
+    caught_up: AtomicBool,
     diverged: AtomicBool,
     non_voting: AtomicBool,
     /// A leader's entries have shown that the member has all committed entries. This stays true
@@ -192,6 +194,7 @@ impl VotingRights {
             }),
             surveyed: AtomicBool::new(false),
             followed: AtomicBool::new(false),
+            caught_up: AtomicBool::new(false),
             diverged: AtomicBool::new(false),
             regained: AtomicBool::new(false),
             lacks_membership: AtomicBool::new(false),
@@ -257,6 +260,10 @@ impl VotingRights {
         }
     }
 
+    pub fn has_caught_up(&self) -> bool {
+        self.caught_up.load(Ordering::Acquire)
+    }
+
     pub fn has_followed(&self) -> bool {
         self.followed.load(Ordering::Acquire)
     }
@@ -319,6 +326,8 @@ impl VotingRights {
     /// Called when entries of a leader have been appended. Returns whether the member has earned
     /// the right to vote, which must then be granted.
     pub fn may_be_promoted_after(&self, append: &ProofOf) -> bool {
+        self.caught_up
+            .fetch_or(append.has_all_committed, Ordering::AcqRel);
         // A log that begins after the replica's content only has the record's guess.
         if append.is_changed && self.is_non_voting() && !self.store.has_changed_by(append.last) {
             self.lacks_membership

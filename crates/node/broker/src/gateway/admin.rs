@@ -64,6 +64,7 @@ pub fn health(view: &ClusterView) -> Health {
     let has_standby = topology.site() == SiteRole::Standby && !topology.brokers().is_empty();
     Health {
         started: topology.partition_count() > 0,
+        is_past_elections: false,
         ready: has_standby || !topology.leader_nodes().is_empty(),
         alive: true,
     }

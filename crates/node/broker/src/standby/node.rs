@@ -163,6 +163,7 @@ impl Standby {
     pub fn health(&self) -> Health {
         Health {
             started: true,
+            is_past_elections: false,
             ready: self.data.cursor().is_some()
                 && self.data.knows_identity()
                 && !self.membership.is_beside_primary()

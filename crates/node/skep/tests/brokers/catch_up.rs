@@ -114,7 +114,11 @@ fn lagging_broker_fetches_only_the_chunks_it_lacks() {
     let mut created = fill(places[1], 60, LARGE);
     brokers[2].take().unwrap().kill();
     created = created.and(fill(places[1], 90, LARGE));
+    let committed = metric(places[1], "atomix_partition_raft_commit_index");
     let mut broker = begin(places[2]);
+    // A rolling update would stop the next broker now.
+    await_ready(places[2]);
+    assert!(metric(places[2], "atomix_partition_raft_append_index") >= committed);
     let fetched = broker.await_line("has fetched the leader's snapshot");
     let (chunks, sent) = (field(&fetched, "chunks"), field(&fetched, "chunks_fetched"));
     assert!(sent + 20 < chunks, "what it had is not sent: {fetched}");
@@ -125,12 +129,19 @@ fn lagging_broker_fetches_only_the_chunks_it_lacks() {
     each_once(&created, places[2]);
 }
 
+/// The value of the first series that begins with this text.
+fn metric(place: &Place, series: &str) -> f64 {
+    let (_, metrics) = place.get("/metrics");
+    let line = metrics.lines().find(|line| line.starts_with(series));
+    line.unwrap().rsplit(' ').next().unwrap().parse().unwrap()
+}
+
 /// The processor time that a broker has spent on the catch-up of replicas.
 fn used_for_catch_up(place: &Place) -> f64 {
-    let (_, metrics) = place.get("/metrics");
-    let name = r#"skep_background_processor_seconds_total{work="catchUp"} "#;
-    let value = metrics.lines().find_map(|line| line.strip_prefix(name));
-    value.unwrap().parse().unwrap()
+    metric(
+        place,
+        r#"skep_background_processor_seconds_total{work="catchUp"} "#,
+    )
 }
 
 #[test]

@@ -179,3 +179,25 @@ fn empty_cluster_waits_for_a_restore_or_an_acceptance() {
         }
     }
 }
+
+#[test]
+fn no_probe_restarts_a_broker_that_waits_for_a_quorum() {
+    let cluster = Cluster::new(3, 1, 3);
+    let place = &cluster.places[0];
+    let brokers = cluster.start();
+    deploy(place);
+    drop(brokers);
+
+    let _alone = begin(place);
+    let probe = |name: &str| {
+        place
+            .try_get(&format!("/actuator/health{name}"))
+            .map_or(0, |it| it.0)
+    };
+    let end = Instant::now() + TIMEOUT;
+    while probe("/startup") != 200 {
+        assert!(Instant::now() < end, "the startup probe keeps failing");
+        std::thread::sleep(PAUSE);
+    }
+    assert_eq!(["/liveness", "/readiness", ""].map(probe), [200, 503, 503]);
+}

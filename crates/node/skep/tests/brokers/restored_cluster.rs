@@ -64,7 +64,7 @@ fn empty_brokers_start_no_cluster_beside_a_restored_one() {
     let mut restored = begin(&places[0]);
     // The management API starts a moment later.
     let status = loop {
-        match places[0].try_get("/actuator/health/startup") {
+        match places[0].try_get("/actuator/health/readiness") {
             Ok((status, _)) => break status,
             Err(_) => std::thread::sleep(PAUSE),
         }

@@ -115,6 +115,7 @@ impl Node for Fake {
     fn health(&self) -> Health {
         Health {
             started: true,
+            is_past_elections: false,
             ready: false,
             alive: true,
         }

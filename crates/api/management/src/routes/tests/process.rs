@@ -106,6 +106,7 @@ impl Node for FakeGateway {
     fn health(&self) -> Health {
         Health {
             started: true,
+            is_past_elections: false,
             ready: true,
             alive: true,
         }
