@@ -12,22 +12,27 @@ ARG SKEP_COMMIT
 RUN ./distribution && mkdir /out && tar -xzf dist/skep-distribution-*.tar.gz --strip-components=1 -C /out
 
 FROM ${BASE}
-# Certificates to trust an S3 server by.
+# Certificates to trust an S3 server by. OpenShift runs the image as any user of group 0.
 RUN apt-get update \
     && apt-get install -y --no-install-recommends ca-certificates \
     && rm -rf /var/lib/apt/lists/* \
     && useradd --system --uid 1000 --home-dir /usr/local/skep skep \
     && mkdir -p /usr/local/skep/data \
-    && chown skep /usr/local/skep/data
+    && chown skep:0 /usr/local/skep/data \
+    && chmod g+w /usr/local/skep/data
 COPY --from=build /out /usr/local/skep
 # If the base is too old for the program, the build fails here.
-RUN /usr/local/skep/bin/skep --version
+RUN /usr/local/skep/bin/skep --version \
+    && sed -i 's/onEmptyStart: report$/onEmptyStart: wait/' /usr/local/skep/config/application.yaml
 WORKDIR /usr/local/skep
 USER 1000
 ENV PATH="/usr/local/skep/bin:${PATH}" \
     ZEEBE_BROKER_DATA_DIRECTORY=/usr/local/skep/data
 # Brokers without data wait for a restore if the store has backups; 'skep cluster accept-empty' starts anew.
-ENV ZEEBE_BROKER_DATA_BACKUP_ONEMPTYSTART=wait
+# This default also holds beside a mounted configuration file, unless that has the key.
+ENV SKEP_DEFAULT_ON_EMPTY_START=wait
+# The command 'healthcheck' tests readiness. It is no default HEALTHCHECK: Swarm would kill a restore, or a broker
+# that waits for a quorum.
 # Clients, by gRPC and REST; other brokers; management.
 EXPOSE 26500 8080 26502 9600
 VOLUME /usr/local/skep/data

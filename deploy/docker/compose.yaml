@@ -14,6 +14,7 @@ x-broker: &broker
   restart: on-failure
   # Longer than writing back what is in memory takes.
   stop_grace_period: 60s
+  healthcheck: {test: [CMD, healthcheck], interval: 10s, start_period: 5m}
   environment: &environment
     ZEEBE_BROKER_CLUSTER_CLUSTERSIZE: "3"
     ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT: "3"

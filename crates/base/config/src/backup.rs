@@ -92,7 +92,11 @@ impl BackupConfig {
 
 fn on_empty_start(source: &Source) -> Result<OnEmptyStart, ConfigError> {
     let key = "zeebe.broker.data.backup.onEmptyStart";
-    let value = source.text(key)?;
+    // The image's default. The key's own variable would override the user's files.
+    let value = match source.variable("SKEP_DEFAULT_ON_EMPTY_START") {
+        Some(default) => source.given(key)?.unwrap_or_else(|| default.to_owned()),
+        None => source.text(key)?,
+    };
     match value.trim().to_ascii_lowercase().as_str() {
         "report" => Ok(OnEmptyStart::Report),
         "wait" => Ok(OnEmptyStart::Wait),

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use skep_config::{
-    BackupRetention, BackupStoreConfig, BrokerConfig, ConfigError, KeeperConfig, Recurrence,
-    Source, properties,
+    BackupConfig, BackupRetention, BackupStoreConfig, BrokerConfig, ConfigError, KeeperConfig,
+    OnEmptyStart, Recurrence, Source, properties,
 };
 
 fn source(yaml: &str, environment: &[(&str, &str)]) -> Source {
@@ -95,4 +95,21 @@ fn newer_name_counts_beside_a_default_but_not_a_choice() {
     let own = "zeebe.broker.data.backup.verifyWithin: P2D";
     let both = keeper(&format!("{own}{newer}"), &[]).unwrap();
     assert_eq!(both.verify_within, Some(DAY * 2));
+}
+
+#[test]
+fn default_of_the_image_yields_to_a_file() {
+    let image = [("SKEP_DEFAULT_ON_EMPTY_START", "wait")];
+    for (yaml, environment, expected) in [
+        ("", &[][..], OnEmptyStart::Report),
+        ("", &image, OnEmptyStart::Wait),
+        (
+            "zeebe.broker.data.backup.onEmptyStart: report",
+            &image,
+            OnEmptyStart::Report,
+        ),
+    ] {
+        let config = BackupConfig::from_source(&source(yaml, environment)).unwrap();
+        assert_eq!(config.on_empty_start, expected);
+    }
 }
