@@ -11,6 +11,8 @@ metadata:
     app.kubernetes.io/name: skep
 spec:
   maxUnavailable: 1
+  # Pods that wait for a quorum or a restore must not block the drain of a node.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {app: skep-gateway}
 ---

@@ -116,6 +116,24 @@ class Recovery(unittest.TestCase):
             with self.assertRaisesRegex(AssertionError, "already restored from backup"):
                 drill.run_jobs()
 
+    def test_lost_volumes_are_restored_in_place_without_helm(self) -> None:
+        values = {"backup": self.bucket() | {"continuous": True, "schedule": "PT1H"}}
+        with self.site("in-place") as release:
+            release.namespace.deploy(values)
+            release.reconcile()
+            release.insist("deploy", ORDER)
+            release.skep("start", "order", "--count=5")
+            release.insist("backup", "take", "--wait")
+            release.crash()
+            for claim in release.namespace.all("persistentvolumeclaims"):
+                release.namespace.delete("persistentvolumeclaims", claim)
+            release.reconcile(ready=False)
+            for pod in release.pods.values():
+                pod.passes("startupProbe", "livenessProbe")
+                self.assertEqual(pod.status("/actuator/health/readiness"), 503)
+            release.insist("restore", "cluster", "--to=now", "--restore-identity", "--yes")
+            release.has_instances(5)
+
     def test_standby_takes_over(self) -> None:
         values = {"orchestration": ONE_BROKER, "backup": self.bucket() | {"continuous": True, "schedule": "PT1H"}}
         with self.site("east") as east, self.site("west") as west:

@@ -107,8 +107,7 @@ STORE = "backup: {store: FILESYSTEM, filesystem: {existingClaim: backups}, conti
 # Values, and parts of the one message that refuses them.
 REFUSED = {
     """
-    global: {identity: {auth: {enabled: true}}, elasticsearch: {enabled: true}, multiregion: {regions: 2}}
-    operate: {enabled: true}
+    global: {identity: {auth: {enabled: true}}, elasticsearch: {external: true}, multiregion: {regions: 2}}
     orchestration: {clusterSize: "3"}
     zeebe:
       image: {repository: camunda/zeebe}
@@ -128,7 +127,6 @@ REFUSED = {
         "global.identity.auth: set enabled to false",
         "global.elasticsearch: set enabled to false",
         "global.multiregion.regions: remove it, and run a standby",
-        "operate: set enabled to false",
         "zeebe.image.repository: remove it",
         "orchestration.clusterSize and zeebe.clusterSize are two names",
         "cannot exceed clusterSize",
@@ -165,7 +163,6 @@ REFUSED = {
     """
     global: {image: {tag: 1.10}}
     fullnameOverride: 1st
-    executionIdentity: {enabled: true, image: {tag: latest}}
     misspelt: {one: 1, more: {two: 2, three: 3}}
     backup: {schedule: "0 * * * *", retention: {cleanupSchedule: daily}}
     zeebe:
@@ -189,7 +186,6 @@ REFUSED = {
     """: [
         "global.image.tag: put it in quotes",
         "beginning with a letter",
-        "- executionIdentity: set enabled to false",
         "- misspelt: remove it",
         "backup.schedule: expected",
         "backup.retention.cleanupSchedule: expected",
@@ -199,6 +195,12 @@ REFUSED = {
         "zeebe.affinity: a selector",
         "zeebeGateway.affinity: a selector",
         "zeebeGateway.topologySpreadConstraints: a selector",
+    ],
+    OF_8_9.replace("https://orders.example", "https://orders.example/orchestration").replace(
+        "global:", "global:\n  image: {tag: latest}"
+    ): [
+        "global.image.tag is latest",
+        "redirectUrl: remove its path",
     ],
     "{backup: {stor: S3}, restore: {to: 10 minutes ago}, zeebe: {clusterSize: three}, drill: 'no'}": [
         "stor",
@@ -308,6 +310,23 @@ class Values(unittest.TestCase):
             for part in parts:
                 with self.subTest(part):
                     self.assertIn(part, result.stderr)
+
+    def test_components_of_camunda_are_only_listed(self) -> None:
+        values = {name: {"enabled": True} for name in ["operate", "elasticsearch", "connectors"]}
+        values |= {"tasklist": {"enabled": False}, "global": {"elasticsearch": {"enabled": True}}}
+        notes = Namespace("components").deploy(values)
+        listed = re.findall(r"^- ([\w.]+): ", notes, re.MULTILINE)
+        self.assertEqual(sorted(listed), ["connectors", "elasticsearch", "global.elasticsearch", "operate"])
+
+    def test_a_release_with_the_tag_latest_can_be_upgraded(self) -> None:
+        namespace, warning = Namespace("latest"), "WARNING: global.image.tag is latest"
+        self.assertIn(warning, namespace.deploy({"global": {"image": {"registry": "r.example", "tag": "latest"}}}))
+        self.assertIn(warning, namespace.deploy({"global": {"image": {"tag": "latest"}}}))
+
+    def test_waiting_brokers_block_no_drain(self) -> None:
+        for version, policy in {"1.26.0": None, "1.27.0-gke.1": "AlwaysAllow"}.items():
+            budget = rendered("{}", f"--kube-version={version}")["PodDisruptionBudget/orders-zeebe"]
+            self.assertEqual(budget["spec"].get("unhealthyPodEvictionPolicy"), policy)
 
     def test_zeebe_is_never_replaced_by_accident(self) -> None:
         namespace, chart = Namespace("zeebe"), new_directory()

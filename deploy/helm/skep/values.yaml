@@ -61,6 +61,7 @@ backup:
     existingSecret: ""
     existingSecretKey: key
 
+# For drills and imports; otherwise restore in place, with `skep restore cluster`.
 # While a restore point is set, the release has one restore job for each broker, and no brokers.
 # Upgrade without it when the jobs are complete.
 restore:

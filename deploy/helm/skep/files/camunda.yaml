@@ -38,6 +38,7 @@ exporters:
 
 # The first rule that matches applies. With `unused`, any value is accepted, and the release's notes
 # say why it has no effect. With `advice`, the value must be empty, switched off, or among `accept`.
+# With both, `advice` applies if the key that `unless` names is set.
 rules:
   - path: '(orchestration|zeebeGateway)\.(javaOpts|log4j2|cpuThreadCount|ioThreadCount|debug)'
     unused: Skep has no Java virtual machine, and sizes its threads itself
@@ -89,7 +90,14 @@ rules:
     advice: switch this ingress off instead
   - path: 'global\.(ingress|gateway)|orchestration\.gateway\.grpc'
     advice: switch it off, and use orchestration.ingress.rest and orchestration.ingress.grpc
-  - path: 'global\.(elasticsearch|opensearch)|orchestration\.(retention|exporters\.zeebe)'
+  - path: 'global\.elasticsearch'
+    unused: searches need no database, and no records are exported (docs/guides/opensearch.md)
+    # Others may read the records in a server that Camunda's chart does not install.
+    unless: external
+    advice: >-
+      set enabled to false. To export records to this server, configure the exporter in env
+      (docs/guides/opensearch.md)
+  - path: 'global\.opensearch|orchestration\.(retention|exporters\.zeebe)'
     advice: >-
       set enabled to false. Searches need no database. To export records, configure the exporter in
       env (docs/guides/opensearch.md)
@@ -109,6 +117,6 @@ rules:
   - path: 'orchestration\.(hub|exporters\.appIntegrations)'
     unused: Skep has no such component
   - path: 'operate|tasklist|optimize|console|camundaHub|identity[A-Za-z]*|executionIdentity|webModeler[A-Za-z]*|postgresql|elasticsearch'
-    advice: set enabled to false, or remove the section; the chart installs only Skep, with its web console
+    unused: the chart installs only Skep, with its web console
   - path: connectors
-    advice: set enabled to false, and deploy the connector runtime yourself (docs/guides/connectors.md)
+    unused: deploy the connector runtime yourself (docs/guides/connectors.md)

@@ -247,6 +247,10 @@ spec:
   {{- else }}
   maxUnavailable: {{ ternary 1 .maxUnavailable (kindIs "invalid" .maxUnavailable) }}
   {{- end }}
+  {{- if semverCompare ">=1.27.0-0" $root.Capabilities.KubeVersion.Version }}
+  # Pods that wait for a quorum or a restore must not block the drain of a node.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  {{- end }}
   selector:
     matchLabels: {app: {{ $role.name }}}
 {{- end }}{{ end }}

@@ -2,7 +2,7 @@
 Resolves and checks the values, once, and leaves the result in .skep:
   global, brokers, gateways   the sections of files/defaults.yaml, with the user's values
   settings                    the variables of the shared ConfigMap
-  unused                      accepted values that have no effect
+  unused, warnings            accepted values that have no effect, or are dangerous
 Rendering fails with all problems at once.
 */}}
 {{- define "skep.load" -}}
@@ -10,7 +10,7 @@ Rendering fails with all problems at once.
   {{- $tree := .Files.Get "files/defaults.yaml" | fromYaml -}}
   {{- $shared := pick $tree.orchestration "logLevel" "env" "envFrom" "configuration" "extraConfiguration" "serviceAccount" "podDisruptionBudget" "podSecurityContext" "containerSecurityContext" "startupProbe" "readinessProbe" "livenessProbe" "podLabels" "podAnnotations" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "dnsPolicy" "dnsConfig" "extraVolumes" "extraVolumeMounts" "initContainers" "sidecars" -}}
   {{- range $key, $value := deepCopy $shared }}{{ $_ := set $tree.zeebeGateway $key $value }}{{ end -}}
-  {{- $s := dict "tree" $tree "global" $tree.global "brokers" $tree.orchestration "gateways" $tree.zeebeGateway "camunda" (.Files.Get "files/camunda.yaml" | fromYaml) "given" dict "problems" list "unused" list "unknown" list -}}
+  {{- $s := dict "tree" $tree "global" $tree.global "brokers" $tree.orchestration "gateways" $tree.zeebeGateway "camunda" (.Files.Get "files/camunda.yaml" | fromYaml) "given" dict "problems" list "unused" list "warnings" list "unknown" list -}}
   {{- $_ := set . "skep" $s -}}
   {{- $own := omit .Values "global" "fullnameOverride" "management" "backup" "restore" "drill" "standby" "scaledTo" "unrelatedToZeebe" "networkPolicy" "prometheusServiceMonitor" "prometheusRule" "grafanaDashboard" -}}
   {{- range $key, $value := set $own "global" (omit .Values.global "image") -}}
@@ -33,6 +33,12 @@ Rendering fails with all problems at once.
 {{- define "skep.refuse" -}}
 {{- $s := (first .).skep -}}
 {{- $_ := set $s "problems" (append $s.problems (last .)) -}}
+{{- end -}}
+
+{{/* (root, message): for values that earlier charts accepted, so that their releases can be upgraded. */}}
+{{- define "skep.refuseAtInstall" -}}
+{{- $root := first . }}{{ $list := ternary "problems" "warnings" $root.Release.IsInstall -}}
+{{- $_ := set $root.skep $list (append (get $root.skep $list) (last .)) -}}
 {{- end -}}
 
 {{/* (root, path, value): a scalar as text. Helm reads numbers as floats, which lose digits from 2^53 on. */}}
@@ -124,8 +130,8 @@ Rendering fails with all problems at once.
 {{- if kindIs "map" $value -}}
   {{- $off = or $off (eq (toString $value.enabled) "false") (eq (toString $value.disableExporter) "true") -}}
 {{- end -}}
-{{- if $rule.unused -}}
-  {{- if $value }}{{ $_ := set $s "unused" (append $s.unused (printf "%s: %s" $path $rule.unused)) }}{{ end -}}
+{{- if and $rule.unused (not (and $rule.unless (kindIs "map" $value) (get $value $rule.unless))) -}}
+  {{- if not $off }}{{ $_ := set $s "unused" (append $s.unused (printf "%s: %s" $path $rule.unused)) }}{{ end -}}
 {{- else if not (or (and $off (not $rule.strict)) (has (toString $value) ($rule.accept | default list))) -}}
   {{- include "skep.refuse" (list $root (printf "%s: %s" $path $rule.advice)) -}}
 {{- end -}}
