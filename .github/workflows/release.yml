@@ -19,7 +19,7 @@ jobs:
       image: ${{ steps.names.outputs.image }}
       charts: ${{ steps.names.outputs.charts }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - id: names
         name: Compare the tag with Cargo.toml
         run: |
@@ -37,29 +37,38 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 150
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: ./.github/actions/test-setup
       - run: .ci/run
+
+  dependencies:
+    needs: version
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: EmbarkStudios/cargo-deny-action@91bf2b620e09e18d6eb78b92e7861937469acedb # v2.0.17
 
   packages:
     needs: version
     runs-on: ubuntu-24.04
-    # The programs need the glibc of their build machine, and Debian 12's is older than the runner's.
+    # The Debian package's dependencies are those of this system.
     container: rust:1.95-bookworm
     timeout-minutes: 150
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - name: Install the toolchains
         run: |
           # The checkout belongs to another user, and the program's version names its commit.
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           apt-get update -q
-          apt-get install -y -q --no-install-recommends gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user python3
+          apt-get install -y -q --no-install-recommends gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user python3-venv
           rustup toolchain install
           rustup target add aarch64-unknown-linux-gnu
           tools/arm64 check
       - run: ./release
-      - uses: actions/upload-artifact@v4
+      - name: Require glibc 2.28 at most
+        run: ls dist/*-manylinux_2_28_{x86_64,aarch64}.whl
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: packages
           path: |
@@ -75,10 +84,10 @@ jobs:
       VERSION: ${{ needs.version.outputs.version }}
       IMAGE: ${{ needs.version.outputs.image }}
     steps:
-      - uses: actions/checkout@v4
-      - uses: azure/setup-helm@v4
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: azure/setup-helm@1a275c3b69536ee54be43f2070a358922e12c8d4 # v4.3.1
       - run: tools/helm-package "$VERSION" "$IMAGE" dist
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: chart
           path: dist/*.tgz
@@ -99,8 +108,8 @@ jobs:
       MACHINE: ${{ matrix.machine }}
       SUFFIX: ${{ matrix.suffix }}
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
           name: packages
           path: dist
@@ -121,27 +130,30 @@ jobs:
             --label "org.opencontainers.image.revision=$GITHUB_SHA" "$context"
           docker run --rm --volume "$PWD:/source:ro" --entrypoint /source/tools/smoke-test "$tag" bin/skep
           docker save --output "image-$MACHINE.tar" "$tag"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: image-${{ matrix.machine }}
           path: image-*.tar
 
   registry:
-    needs: [version, test, install, chart]
+    needs: [version, test, dependencies, install, chart]
     runs-on: ubuntu-24.04
     permissions:
       packages: write
+      id-token: write
+      attestations: write
     env:
       VERSION: ${{ needs.version.outputs.version }}
       IMAGE: ${{ needs.version.outputs.image }}
       CHARTS: ${{ needs.version.outputs.charts }}
       TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
           merge-multiple: true
-      - uses: azure/setup-helm@v4
-      - name: Push the image
+      - uses: azure/setup-helm@1a275c3b69536ee54be43f2070a358922e12c8d4 # v4.3.1
+      - id: image
+        name: Push the image
         run: |
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
           for machine in x86_64 aarch64; do
@@ -149,6 +161,13 @@ jobs:
             docker push "$IMAGE:$VERSION-$machine"
           done
           docker buildx imagetools create --tag "$IMAGE:$VERSION" "$IMAGE:$VERSION-x86_64" "$IMAGE:$VERSION-aarch64"
+          digest="$(docker buildx imagetools inspect "$IMAGE:$VERSION" --format '{{json .Manifest}}' | jq -r .digest)"
+          echo "digest=$digest" >>"$GITHUB_OUTPUT"
+      - uses: actions/attest-build-provenance@96278af6caaf10aea03fd8d33a09a777ca52d62f # v3.2.0
+        with:
+          subject-name: ${{ env.IMAGE }}
+          subject-digest: ${{ steps.image.outputs.digest }}
+          push-to-registry: true
       - name: Push the chart
         run: |
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
@@ -159,21 +178,28 @@ jobs:
     runs-on: ubuntu-24.04
     permissions:
       contents: write
+      id-token: write
+      attestations: write
     env:
       VERSION: ${{ needs.version.outputs.version }}
       GH_TOKEN: ${{ github.token }}
       GH_REPO: ${{ github.repository }}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
           name: packages
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
           name: chart
-      - name: Create the release
+      - name: Check the files
         run: |
           sha256sum "skep-$VERSION.tgz" >>SHA256SUMS
           sha256sum --check SHA256SUMS
+      - uses: actions/attest-build-provenance@96278af6caaf10aea03fd8d33a09a777ca52d62f # v3.2.0
+        with:
+          subject-checksums: SHA256SUMS
+      - name: Create the release
+        run: |
           options=(--verify-tag --title "Skep $VERSION")
           [[ $VERSION != *-* ]] || options+=(--prerelease)
           changelog="$GITHUB_SERVER_URL/$GH_REPO/blob/v$VERSION/CHANGELOG.md"
@@ -187,8 +213,8 @@ jobs:
     permissions:
       id-token: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
           name: packages
       - run: mkdir dist && mv ./*.whl dist/
-      - uses: pypa/gh-action-pypi-publish@release/v1
+      - uses: pypa/gh-action-pypi-publish@ed0c53931b1dc9bd32cbe73a98c7f6766f8a527e # v1.13.0
