@@ -36,6 +36,9 @@ clients. It is a single program with built-in replication, search, backup and re
 
 This package installs the program `skep`, and no Python module. `skep dev` starts a local broker,
 and `skep init FOLDER --language python` creates a project with a job worker.
+
+The web console draws models and forms with libraries of bpmn.io, whose licence requires that their
+watermark stays visible.
 """
 
 
@@ -80,7 +83,7 @@ def metadata(version: str, licences: list[Path]) -> str:
         f"Version: {version}",
         "Summary: Workflow engine for Zeebe's clients, with consistent backups",
         "Keywords: bpmn,dmn,workflow,zeebe",
-        "License-Expression: Apache-2.0",
+        "License-Expression: Apache-2.0 AND LicenseRef-bpmn.io",
         *(f"License-File: {file.name}" for file in licences),
         "Classifier: Operating System :: POSIX :: Linux",
         "Classifier: Programming Language :: Rust",
