@@ -224,13 +224,11 @@ impl Session {
                     std::fs::write(path, self.real(block)).unwrap();
                 }
                 None if mark == "console" => {
+                    let needs_broker = ["$ skep ", "$ curl "].iter().any(|it| block.contains(it));
+                    if needs_broker && self.terminals.is_empty() {
+                        self.start("broker", "skep dev");
+                    }
                     for (command, shown) in exchanges(block) {
-                        let needs_broker = command.contains("skep ")
-                            && !command.starts_with("helm ")
-                            || command.starts_with("curl ");
-                        if needs_broker && self.terminals.is_empty() {
-                            self.start("broker", "skep dev");
-                        }
                         self.run(&command, &shown);
                     }
                 }

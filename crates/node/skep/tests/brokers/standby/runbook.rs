@@ -21,7 +21,7 @@ fn set_intervals(site: &mut Cluster, interval: &str) {
 fn follow(terminal: &Place, block: &str) -> String {
     let lines = Vec::from_iter(block.lines().map(str::trim));
     let run = |(command, shown): (String, String)| {
-        let printed = run(terminal, &command);
+        let printed = run(terminal, &format!("exec 2>&1\n{command}"));
         assert!(shows(&shown, &printed), "{printed}\nnot\n{shown}");
         printed
     };
