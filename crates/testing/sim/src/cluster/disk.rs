@@ -153,7 +153,9 @@ impl Disk {
 
     /// Simulates a loss of power, or the end of the process alone.
     pub fn crash(&mut self) {
-        self.is_behind |= self.has_failed();
+        // A batch that waits for space may be in its file, and is in no mark.
+        let is_full = |(log, _): &(LogStore, _)| matches!(log.status(), LogStatus::Full(_));
+        self.is_behind |= self.has_failed() || self.running.as_ref().is_some_and(is_full);
         match self.crashes.below(2) {
             0 => {
                 self.is_behind = true;
