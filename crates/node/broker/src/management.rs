@@ -9,6 +9,7 @@ pub mod site;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
 use futures::future::{BoxFuture, join_all};
@@ -407,9 +408,13 @@ impl Node for ManagedNode {
         let mut all = partitions.iter();
         let is_listening = self.listening_since.get().is_some();
         let waits = self.membership.awaits_decision();
+        let has_failed = all.len() > 0 && all.all(|one| one.failure().is_some());
+        // A restart would abort the restore that it needs.
+        let needs_volume = has_failed && partitions.has_wrong_volume.load(Ordering::Acquire);
         Health {
             // A startup probe must not end a broker that waits for an operator.
             started: is_listening
+                && !needs_volume
                 && (waits || partitions.iter().all(|one| partitions.is_settled(&one))),
             is_past_elections: (self.listening_since.get())
                 .is_some_and(|it| it.elapsed() >= ELECTION_WAIT),
@@ -419,7 +424,7 @@ impl Node for ManagedNode {
                 && !self.site.holds_commands()
                 && partitions.iter().all(|one| partitions.is_ready(&one))
                 && (self.membership.is_member() || !self.router.nodes.brokers().is_empty()),
-            alive: all.len() == 0 || all.any(|one| one.failure().is_none()),
+            alive: !has_failed || needs_volume,
         }
     }
 

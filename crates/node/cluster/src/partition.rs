@@ -144,6 +144,8 @@ pub struct Partitions {
     created: Instant,
     /// When replicas were last removed.
     removed: Mutex<BTreeMap<PartitionId, Instant>>,
+    /// Whether replicas have failed because the volume is lost or foreign, which no restart repairs.
+    pub has_wrong_volume: AtomicBool,
 }
 
 impl Partitions {
@@ -156,6 +158,7 @@ impl Partitions {
             all,
             created: Instant::now(),
             removed: Mutex::default(),
+            has_wrong_volume: AtomicBool::new(false),
         }
     }
 

@@ -521,6 +521,11 @@ impl Handler for NodeHandler {
             nodes.refused().remove(&peer.node);
             nodes.layouts.connected(peer.node);
             if peer.node < GATEWAY_MIN {
+                // Only the side that dials checks the other's data, and a single broker that has
+                // lost its volume may not know the brokers of its former cluster.
+                if self.view.topology().members() == [self.own.node.0] {
+                    nodes.learn(std::slice::from_ref(&peer.address));
+                }
                 nodes.unasked.insert(peer.node);
                 if let Some(register) = nodes.record() {
                     register.connected(peer.node.0);
@@ -558,7 +563,9 @@ impl Handler for NodeHandler {
         if let Err(reason) = &judged
             && identities.is_foreign(self.view.topology().members())
         {
-            self.local.partitions.stop_all(reason);
+            let partitions = &self.local.partitions;
+            partitions.has_wrong_volume.store(true, Ordering::Release);
+            partitions.stop_all(reason);
         }
         judged
     }

@@ -253,6 +253,10 @@ impl Supervisor {
             reason, "the partition cannot start; the others continue"
         );
         let local = &self.parts.router.local;
+        local
+            .partitions
+            .has_wrong_volume
+            .store(true, Ordering::Release);
         local.partitions.set_failed(id, reason);
         local.requests.forget(id);
     }

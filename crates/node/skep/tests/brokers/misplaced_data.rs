@@ -100,6 +100,8 @@ fn partition_with_a_missing_volume_never_starts_empty() {
     let said = broker.line("the partition cannot start");
     assert!(said.contains("partition 2 has had content"), "{said}");
     await_problem(&places[1], "is the right volume mounted?");
+    let probe = |name| places[1].get(&format!("/actuator/health{name}")).0;
+    assert_eq!(["/liveness", "/readiness", ""].map(probe), [200, 503, 503]);
     broker.kill();
     fs::remove_dir_all(places[1].data()).unwrap();
     fs::rename(away, places[1].data()).unwrap();

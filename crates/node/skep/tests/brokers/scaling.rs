@@ -276,3 +276,36 @@ fn unchanged_configurations_restore_a_scaled_cluster() {
     assert_eq!(replicas(&first), [3, 3, 3]);
     orders::each_once(&created, &first);
 }
+
+#[test]
+fn first_broker_that_has_founded_a_second_cluster_stops_and_is_not_killed() {
+    let mut first = Place::new(2);
+    let mut others = spares(&mut first, 2);
+    let own = format!(
+        "127.0.0.1:{}",
+        first.variable("ZEEBE_BROKER_NETWORK_INTERNALAPI_PORT")
+    );
+    first.set("ZEEBE_BROKER_CLUSTER_INITIALCONTACTPOINTS", &own);
+    for place in others.iter_mut().chain([&mut first]) {
+        place.unset("ZEEBE_BROKER_DATA_BACKUP_STORE");
+        place.unset("ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH");
+    }
+    let broker = first.start();
+    let mut running = Vec::from_iter(others.iter().map(begin));
+    others.iter().for_each(await_ready);
+    change(&first, "scale --brokers 3 --replicas 3");
+    running.iter_mut().for_each(|it| it.begin_to_stop("STOP"));
+    broker.kill();
+    first.lose_data();
+
+    let mut broker = first.start();
+    running.iter_mut().for_each(|it| it.begin_to_stop("CONT"));
+    broker.line("has the data directory of another cluster");
+    eventually(|| {
+        let probe = |name| first.get(&format!("/actuator/health{name}")).0;
+        match ["/startup", "/liveness", "/readiness", ""].map(probe) {
+            [200, 200, 503, 503] => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
+    });
+}
