@@ -8,6 +8,7 @@
 mod discovery;
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use clap::parser::ValueSource;
@@ -17,6 +18,7 @@ use skep_admin::introduction::ApiKind;
 
 use self::discovery::Seed;
 use crate::cli::TlsArguments;
+use crate::configuration;
 use crate::failure::{Code, Failure};
 
 /// The option that names a cluster by any of its ports.
@@ -94,6 +96,14 @@ pub fn selection() -> Option<Selection> {
     SELECTED.get().copied()
 }
 
+/// See [`has_management_option`].
+static HAS_MANAGEMENT_OPTION: OnceLock<bool> = OnceLock::new();
+
+/// Whether the command line itself has `--management`.
+pub fn has_management_option() -> bool {
+    HAS_MANAGEMENT_OPTION.get() == Some(&true)
+}
+
 /// Why addresses were not found, by the text that stands in for each.
 static UNKNOWN: OnceLock<BTreeMap<String, String>> = OnceLock::new();
 
@@ -167,6 +177,20 @@ impl Named<'_> {
         Vec::from_iter([general].into_iter().chain(own).chain(clients).flatten())
     }
 
+    /// Why the default address is not that of the broker whose file `--config` names.
+    fn contradiction(&self) -> Option<String> {
+        let file = self.matches.try_get_one::<PathBuf>("config").ok()??;
+        let is_typed = self.matches.value_source("config") == Some(ValueSource::CommandLine);
+        if !is_typed || !self.all().is_empty() {
+            return None;
+        }
+        let broker = configuration::of_broker(Some(file)).ok()?.read;
+        let port = broker.management.address.port();
+        (!APIS[2].default.ends_with(&format!(":{port}"))).then(|| format!(
+            "--config does not select a cluster, and its management port {port} is not the default one. Add --address HOST:{port}"
+        ))
+    }
+
     /// It is no error, because released scripts may rely on it.
     async fn warn_of_several_clusters(&self, tls: &TlsArguments, insecure: Option<bool>) {
         let all = self.all();
@@ -205,6 +229,15 @@ pub async fn choose(command: &clap::Command, matches: &ArgMatches) -> Vec<(&'sta
     // The comparison takes time, so it is only for commands that destroy, or that could mix clusters.
     if find("yes").is_some() || APIS.iter().filter_map(|it| find(it.option)).count() > 1 {
         named.warn_of_several_clusters(&tls, insecure).await;
+    }
+    let management = APIS[2].option;
+    HAS_MANAGEMENT_OPTION.get_or_init(|| named.option(management).is_some());
+    if find("yes").and(find(management)).is_some()
+        && let Some(reason) = named.contradiction()
+    {
+        let placeholder = format!("unknown://{management}");
+        unknown.insert(placeholder.clone(), reason);
+        chosen.push((management, placeholder));
     }
     for api in APIS {
         let Some((option, seed)) = find(api.option).zip(named.seed(api)) else {

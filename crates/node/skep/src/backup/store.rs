@@ -98,9 +98,17 @@ impl Store {
             same_cluster::refuse_foreign_dev_store(source, &store, &config).await?;
         } else if address::is_explicit() && other.is_none() {
             same_cluster::refuse_foreign(source, &store, &config, proof).await?;
-        } else if address::selection().is_some() && !is_named {
+        } else if other.is_none()
+            && (address::selection().is_some() || address::has_management_option())
+        {
             let proof = proof.min(Proof::IfReachable);
-            same_cluster::refuse_foreign(source, &store, &config, proof).await?;
+            match same_cluster::refuse_foreign(source, &store, &config, proof).await {
+                // A released script may have set the variable for its other commands.
+                Err(failure) if is_named && !address::has_management_option() => {
+                    eprintln!("warning: {failure}");
+                }
+                checked => checked?,
+            }
         }
         Ok((store, config))
     }

@@ -86,6 +86,9 @@ fn what_is_configured_here_is_not_taken_for_the_selected_cluster() {
     assert!(code == 2 && said.contains("has other backups"), "{said}");
     let (code, said) = first.fails(&["backup", "delete", "1", "--store", "--address=127.0.0.1:1"]);
     assert!(code == 2 && said.contains("cannot confirm"), "{said}");
+    let management = format!("--management={}", second.variable("SKEP_MANAGEMENT"));
+    let (code, said) = first.fails(&["backup", "delete", "1", "--store", &management]);
+    assert!(code == 2 && said.contains("has other backups"), "{said}");
     second.skep(&["backup", "verify", "1", &address]);
     let (code, said) = first.fails(&["restore", "--backupId=1", &address]);
     assert!(code == 2 && said.contains("restore cluster"), "{said}");
@@ -198,4 +201,23 @@ fn dev_is_quiet_and_stops_if_its_rest_port_is_taken() {
     let export = broker.line("export SKEP_ADDRESS=");
     user("SKEP_ADDRESS", export.split_once('=').unwrap().1).skep(&["processes"]);
     drop(taken);
+}
+
+#[test]
+fn file_of_another_broker_does_not_lead_to_the_default_cluster() {
+    let mut place = Place::without_store(1);
+    place.variables.clear();
+    std::fs::write(
+        place.directory.path().join("b.yaml"),
+        "management.server.port: 9610",
+    )
+    .unwrap();
+    for command in ["backup delete 1", "restore --cluster --backupId=1"] {
+        let line = format!("{command} --dry-run --config=b.yaml");
+        let (code, said) = place.fails(&Vec::from_iter(line.split(' ')));
+        assert!(
+            code == 4 && said.contains("Add --address HOST:9610"),
+            "{said}"
+        );
+    }
 }
