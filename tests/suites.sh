@@ -80,6 +80,11 @@ obstacle_of() {
         grep -qsx VERSION_CODENAME=bookworm /etc/os-release || missing+=("Debian 12, for Ceph 16")
         has python3 || missing+=(Python)
         ;;
+    # The guest is made with the machine's mmdebstrap, and gets its programs.
+    pods)
+        is_debian && has_apt && [ "$(uname -m)" = x86_64 ] || missing+=("root on Debian for x86-64")
+        has_conda || missing+=("micromamba, mamba or conda")
+        ;;
     disks)
         unshare --mount true 2>/dev/null || unshare --user --map-root-user --mount true 2>/dev/null ||
             missing+=("the right to mount a file system or to create a user namespace")
