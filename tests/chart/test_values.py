@@ -202,6 +202,10 @@ REFUSED = {
         "global.image.tag is latest",
         "redirectUrl: remove its path",
     ],
+    """
+    zeebe: {env: [{name: MANAGEMENT_ENDPOINTS_WEB_EXPOSURE_INCLUDE, value: prometheus}]}
+    zeebeGateway: {configuration: "management.endpoints.enabled-by-default: false"}
+    """: ["in zeebe.env: add health", "of zeebeGateway: also set management.endpoint.health.enabled"],
     "{backup: {stor: S3}, restore: {to: 10 minutes ago}, zeebe: {clusterSize: three}, drill: 'no'}": [
         "stor",
         "/restore/to",
@@ -322,6 +326,17 @@ class Values(unittest.TestCase):
         namespace, warning = Namespace("latest"), "WARNING: global.image.tag is latest"
         self.assertIn(warning, namespace.deploy({"global": {"image": {"registry": "r.example", "tag": "latest"}}}))
         self.assertIn(warning, namespace.deploy({"global": {"image": {"tag": "latest"}}}))
+
+    def test_no_probe_that_kills_depends_on_a_quorum(self) -> None:
+        probes = {"livenessProbe": {"probePath": "/actuator/health/readiness"}, "startupProbe": {"probePath": "/ready"}}
+        brokers = rendered(json.dumps({"orchestration": probes}))["StatefulSet/orders-zeebe"]
+        container = brokers["spec"]["template"]["spec"]["containers"][0]
+        for kind in ["startup", "liveness", "readiness"]:
+            self.assertEqual(container[f"{kind}Probe"]["httpGet"]["path"], f"/actuator/health/{kind}")
+
+    def test_spare_brokers_are_contact_points(self) -> None:
+        settings = rendered("orchestration: {spareBrokers: 2}")["ConfigMap/orders-zeebe"]["data"]
+        self.assertIn("orders-zeebe-4.", settings["ZEEBE_BROKER_CLUSTER_INITIALCONTACTPOINTS"])
 
     def test_waiting_brokers_block_no_drain(self) -> None:
         for version, policy in {"1.26.0": None, "1.27.0-gke.1": "AlwaysAllow"}.items():

@@ -8,8 +8,8 @@
 {{- if or (regexMatch "^8\\.[0-9]" (toString $v.global.image.tag)) (hasPrefix "camunda/" $v.global.image.repository) -}}
   {{- $problems = append $problems "global.image names Camunda's image or version: name Skep's" -}}
 {{- end -}}
-{{- with $v.global.image }}{{ if and (eq (toString .tag) "latest") (not .digest) -}}
-  {{- $text := "global.image.tag is latest, so any restart may be an upgrade that cannot be undone: name a version of Skep" -}}
+{{- with $v.global.image }}{{ if and (has (toString .tag) (list "latest" "SNAPSHOT")) (not .digest) -}}
+  {{- $text := printf "global.image.tag is %s, so any restart may be an upgrade that cannot be undone: name a version of Skep" .tag -}}
   {{- /* With a registry, it may be a running release that Argo CD renders as a new one. */ -}}
   {{- if or .registry (contains "/" .repository) }}{{ $_ := set $s "warnings" (append $s.warnings $text) -}}
   {{- else }}{{ include "skep.refuseAtInstall" (list $ $text) }}{{ end -}}
@@ -207,6 +207,14 @@
   {{- with get $fixed (get $renamed $key | default $key | replace "camundadataprimarystoragebackup" "zeebebrokerdatabackup") -}}
     {{- if ne (lower (first .)) (lower $own.value) }}{{ $problems = append $problems (printf "%s: %s" $own.where (last .)) }}{{ end -}}
   {{- end -}}
+{{- end -}}
+{{- if and $role.readinessProbe.enabled (hasPrefix "/actuator/" $role.readinessProbe.probePath) -}}
+  {{- with $role.own.managementendpointswebexposureinclude }}{{ if not (regexMatch `(?i)^\W*$|health|\*|\$[({]|a reference` .value) -}}
+    {{- $problems = append $problems (printf "%s: add health, which the probes need" .where) -}}
+  {{- end }}{{ end -}}
+  {{- with $role.own.managementendpointsenabledbydefault }}{{ if and (eq .value "false") (not (pick $role.own "managementendpointhealthenabled" "managementendpointhealthaccess")) -}}
+    {{- $problems = append $problems (printf "%s: also set management.endpoint.health.enabled, which the probes need" .where) -}}
+  {{- end }}{{ end -}}
 {{- end -}}
 {{- with $role.own.zeeberestore -}}
   {{- if not (or (eq .value "false") (and (eq .value "if-empty") (eq (add $b.clusterSize $b.spareBrokers) 1))) -}}

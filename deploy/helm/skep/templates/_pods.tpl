@@ -51,6 +51,8 @@ resources:
 {{/* (root, role): the metadata of a broker's or gateway's pod. A changed checksum restarts it. */}}
 {{- define "skep.podMetadata" -}}
 {{- $root := first . }}{{ $role := last . }}{{ $settings := $root.skep.settings -}}
+{{- /* Adding spare brokers restarts nobody: contact points count only at the next start. */ -}}
+{{- $settings = merge (dict "ZEEBE_BROKER_CLUSTER_INITIALCONTACTPOINTS" $root.skep.contactPoints) $settings -}}
 {{- if eq $role.kind "gateway" }}{{ $settings = pick $settings "ZEEBE_LOG_APPENDER" }}{{ end -}}
 {{- $annotations := dict "checksum/config" (list $settings $role.files | toJson | sha256sum) -}}
 {{- /* With both, a Prometheus that honours annotations would scrape each pod twice. */ -}}

@@ -5,7 +5,7 @@
   "CLUSTER_CLUSTERSIZE" $b.clusterSize
   "CLUSTER_PARTITIONSCOUNT" $b.partitionCount
   "CLUSTER_REPLICATIONFACTOR" $b.replicationFactor
-  "CLUSTER_INITIALCONTACTPOINTS" $s.contactPoints
+  "CLUSTER_INITIALCONTACTPOINTS" $s.allContactPoints
   "CLUSTER_CLUSTERNAME" (ternary "" $s.clusterName (eq $s.clusterName "zeebe-cluster"))
   "GATEWAY_ENABLE" (ternary "" "false" $b.embeddedGateway)
   "DATA_DIRECTORY" "/usr/local/skep/data"

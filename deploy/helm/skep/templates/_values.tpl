@@ -175,6 +175,17 @@ Rendering fails with all problems at once.
 {{- $points := list -}}
 {{- range until $b.clusterSize }}{{ $points = append $points (printf "%s-%d.%s:26502" $s.name . $domain) }}{{ end -}}
 {{- include "skep.merge" (list $s (dict "domain" $domain "contactPoints" (join "," $points))) -}}
+{{- /* Spare brokers may have joined, and then have the data of a broker that has lost its volume. */ -}}
+{{- range until $b.spareBrokers }}{{ $points = append $points (printf "%s-%d.%s:26502" $s.name (add $b.clusterSize .) $domain) }}{{ end -}}
+{{- $_ := set $s "allContactPoints" (join "," $points) -}}
+{{- /* These paths fail without a quorum, which no restart brings. Camunda's values have them. */ -}}
+{{- range $role := $s.roles }}{{ range $kind := list "startup" "liveness" -}}
+  {{- $probe := get $role (print $kind "Probe") -}}
+  {{- if and $probe.enabled (regexMatch "^/(actuator/health(/readiness|/ready|/status)?|ready|health)/?$" $probe.probePath) -}}
+    {{- $_ := set $probe "probePath" (print "/actuator/health/" $kind) -}}
+    {{- $_ := set $s "unused" (append $s.unused (printf "%s.%sProbe.probePath: it would kill pods that wait for a quorum, so the probe uses %s" $role.section $kind $probe.probePath)) -}}
+  {{- end -}}
+{{- end }}{{ end -}}
 
 {{- $point := list -}}
 {{- range $key := list "backupId" "to" "timeline" -}}
