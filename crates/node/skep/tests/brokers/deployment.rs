@@ -12,7 +12,8 @@ use skep_admin::conditions::Kind;
 use skep_config::properties::PROPERTIES;
 
 /// Variables that `skep` itself and the S3 server of the compose file use.
-const OTHERS: [&str; 12] = [
+const OTHERS: [&str; 13] = [
+    "SKEP_DEFAULT_ON_EMPTY_START",
     "SKEP_COMMIT",
     "SKEP_MANAGEMENT_USERNAME",
     "SKEP_MANAGEMENT_PASSWORD",
