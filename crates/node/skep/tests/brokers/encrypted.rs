@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use skep_blob::{LocalBlobStore, MasterKey, SealedStore, hidden_backups};
 
+use crate::common::orders::{create, deploy, each_once};
 use crate::common::restorable::contents_below;
 use crate::common::{PAUSE, Place, TIMEOUT, repository};
 
@@ -192,4 +193,28 @@ fn a_broker_without_the_key_writes_only_if_allowed() {
     );
     back_up(&place, 40);
     assert_eq!(hides(&backups), [false, true]);
+}
+
+#[test]
+fn undo_to_data_from_before_the_encryption_keeps_the_store() {
+    let mut place = Place::new(1);
+    let broker = place.start();
+    deploy(&place);
+    let earlier = create(&place, 2);
+    place.take_backup(1);
+    let created = earlier.and(create(&place, 3));
+    place.insist(&["restore", "cluster", "--backupId=1", "--yes"]);
+    assert_eq!(broker.stop(), Some(0));
+
+    place.set(KEY_FILE, &key(&place, 'a'));
+    let broker = place.start();
+    place.take_backup(2);
+    place.insist(&["restore", "undo", "--yes"]);
+    place.take_backup(3);
+    broker.kill();
+
+    place.lose_data();
+    place.skep(&["restore"]);
+    let _broker = place.start();
+    assert_eq!(each_once(&created, &place), 5);
 }

@@ -370,7 +370,7 @@ impl OwnedStore {
             cluster: Cluster {
                 known_logs: self.known_logs(&stored.head.history, &session, &peers, &tokens),
                 verdict: ownership.as_ref().map(|it| it.verdict),
-                kinship: self.kinship(&stored, &session, &peers),
+                kinship: self.kinship(&stored, &session, &peers, request),
                 restore: self.restored.as_ref().map(|_| stored.restore()),
                 is_original,
                 has_unrecorded_twin: twin.iter().any(|it| stored.lacks(it)),
@@ -514,6 +514,7 @@ impl OwnedStore {
         stored: &Stored,
         session: &WriterSession,
         peers: &[Option<WriterStatus>],
+        request: Option<Request>,
     ) -> Kinship {
         let Some(owner) = &stored.owner else {
             return stored
@@ -532,7 +533,10 @@ impl OwnedStore {
             0 => session.members.len() as u32,
             size => size,
         };
+        let has_undone = self.key().is_some() && request == Some(Request::InPlace);
         match &self.restored {
+            // The kept data may be older than this store, or than its encryption.
+            _ if has_undone && self.is_named(&owner.cluster) => Kinship::Heir,
             _ if self.key().is_some() || peers_have(|it| !it.evidence.log.is_empty()) => {
                 Kinship::Unrelated
             }
