@@ -37,6 +37,8 @@ class Ledger:
         self.orders: dict[str, Json] = {}
         self.unknown: list[Json] = []
         self.completed: set[str] = set()
+        # By the order's number, to explain an instance that should not exist.
+        self.answers: list[str] = []
 
     def send(self, path: str, body: Json) -> tuple[int, str]:
         with closing(HTTPConnection(self.host, 8080, timeout=2)) as connection:
@@ -67,6 +69,7 @@ class Ledger:
         order = {"number": self.statuses.total(), "text": self.random.randbytes(self.random.randint(500, 1000)).hex()}
         status, text = self.send("process-instances", {"processDefinitionId": "order", "variables": {"order": order}})
         self.statuses[status] += 1
+        self.answers.append(f"{status} {text}")
         if status == 200:
             key = json.loads(text)["processInstanceKey"]
             require(key not in self.orders, f"the key {key} was given twice")
@@ -104,9 +107,11 @@ class Ledger:
         require((len(orders), len(states)) == (len(variables), len(instances)), "a search found an instance twice")
         # An unknown outcome may appear once, and must then stay.
         for key in orders.keys() - self.orders.keys():
-            if orders[key] in self.unknown:
-                self.unknown.remove(orders[key])
-                self.orders[key] = orders[key]
+            order = orders[key]
+            cause = "twice" if order in self.orders.values() else "although it was refused"
+            require(order in self.unknown, f"{key} exists {cause}; the answer was {self.answers[order['number']]}")
+            self.unknown.remove(order)
+            self.orders[key] = order
         require_same("variables", orders, self.orders)
         require_same("instances", states, {key: "COMPLETED" if key in self.completed else "ACTIVE" for key in orders})
 

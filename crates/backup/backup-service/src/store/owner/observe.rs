@@ -536,7 +536,12 @@ impl OwnedStore {
         let has_undone = self.key().is_some() && request == Some(Request::InPlace);
         match &self.restored {
             // The kept data may be older than this store, or than its encryption.
-            _ if has_undone && self.is_named(&owner.cluster) => Kinship::Heir,
+            _ if has_undone
+                && self.is_named(&owner.cluster)
+                && self.is_in_owners_place(stored, peers) =>
+            {
+                Kinship::Heir
+            }
             _ if self.key().is_some() || peers_have(|it| !it.evidence.log.is_empty()) => {
                 Kinship::Unrelated
             }
