@@ -14,8 +14,11 @@ from guest import Json, eventually, require
 PAUSE_SECONDS = 0.25
 # The statuses of requests that got no connection, and no answer.
 UNSENT, UNANSWERED = -1, 0
-# After any other failure, the instance may exist.
-REFUSALS = (UNSENT, 404, 503)
+
+
+def is_refusal(status: int, text: str) -> bool:
+    """UNAVAILABLE is none: a gateway also answers so if it loses the leader after sending the command."""
+    return status in (UNSENT, 404) or "RESOURCE_EXHAUSTED" in text
 
 
 def require_same(what: str, found: dict[str, Json], expected: dict[str, Json]) -> None:
@@ -74,7 +77,7 @@ class Ledger:
             key = json.loads(text)["processInstanceKey"]
             require(key not in self.orders, f"the key {key} was given twice")
             self.orders[key] = order
-        elif status not in REFUSALS:
+        elif not is_refusal(status, text):
             self.unknown.append(order)
 
     @contextmanager
