@@ -18,6 +18,7 @@ use skep_recovery::identity::Keeper;
 use skep_recovery::in_place::{DataDirectory, Host, InPlace, Peers, SystemClock, places};
 
 use crate::VERSION;
+use crate::broker::request_timeout;
 use crate::operations::admin_of;
 
 /// Timeout for the answer to an order. Only checks take longer than a moment.
@@ -31,7 +32,7 @@ pub fn start(config: &BrokerConfig, router: &Arc<Router>, identity: &Arc<Keeper>
         // Several releases have the same version.
         release: format!("{VERSION} at feature level {}", FeatureLevel::LATEST.0),
         clock: Arc::new(SystemClock),
-        peers: Arc::new(Brokers(Arc::clone(router))),
+        peers: Arc::new(Brokers(Arc::clone(router), request_timeout(config))),
         disk: Arc::new(DataDirectory::new(config)),
         identity: Some(Arc::clone(identity)),
     };
@@ -45,7 +46,8 @@ pub fn start(config: &BrokerConfig, router: &Arc<Router>, identity: &Arc<Keeper>
     in_place
 }
 
-struct Brokers(Arc<Router>);
+/// With the time limit of an operator's request.
+struct Brokers(Arc<Router>, Duration);
 
 impl Peers for Brokers {
     fn members(&self) -> Vec<u32> {
@@ -68,7 +70,12 @@ impl Peers for Brokers {
     }
 
     fn send(&self, broker: u32, order: Order) -> BoxFuture<'_, Reply<Report>> {
-        let admin = admin_of(&self.0, NodeId(broker), ORDER_TIMEOUT);
+        let time_limit = match order {
+            // It reads the store for as long as the size of the backup requires.
+            Order::Check { .. } => self.1.max(ORDER_TIMEOUT),
+            _ => ORDER_TIMEOUT,
+        };
+        let admin = admin_of(&self.0, NodeId(broker), time_limit);
         Box::pin(async move { admin.call(RestoreStep { order }).await })
     }
 }

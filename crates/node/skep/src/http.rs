@@ -46,6 +46,12 @@ impl Management {
             .map(Management)
     }
 
+    /// The same with another time limit for each request.
+    pub fn with_timeout(mut self, timeout: Duration) -> Management {
+        self.0.client = Client::new(self.0.connector.clone(), timeout);
+        self
+    }
+
     /// Sends a request; returns the status and body of the response.
     pub async fn call(
         &self,
@@ -88,6 +94,7 @@ pub struct Caller {
     server: Server,
     authorization: Option<HeaderValue>,
     client: Client,
+    connector: skep_http_client::Connector,
 }
 
 /// The warning about it is printed once.
@@ -133,7 +140,8 @@ impl Caller {
             address,
             server,
             authorization: None,
-            client: Client::new(connector, TIMEOUT),
+            client: Client::new(connector.clone(), TIMEOUT),
+            connector,
         })
     }
 

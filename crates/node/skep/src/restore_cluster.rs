@@ -38,6 +38,8 @@ const BACK_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 /// A running cluster, behind the management API of one of its nodes.
 pub struct Cluster {
     api: Management,
+    /// For requests that check a backup, which take as long as the cluster allows.
+    patient: Management,
     arguments: ClusterArguments,
 }
 
@@ -45,7 +47,12 @@ impl Cluster {
     /// Checks the address and reads the certificates.
     pub fn new(arguments: ClusterArguments) -> Result<Cluster, Failure> {
         let api = Management::new(&arguments.management, &arguments.tls)?;
-        Ok(Cluster { api, arguments })
+        let patient = Management::new(&arguments.management, &arguments.tls)?;
+        Ok(Cluster {
+            api,
+            patient: patient.with_timeout(BACK_TIMEOUT),
+            arguments,
+        })
     }
 
     async fn call<T: DeserializeOwned>(
@@ -55,7 +62,12 @@ impl Cluster {
         body: Option<&Value>,
     ) -> Result<T, Failure> {
         let body = body.map(Value::to_string);
-        let (status, body) = self.api.call(method, path, body).await?;
+        let api = if method == Method::POST {
+            &self.patient
+        } else {
+            &self.api
+        };
+        let (status, body) = api.call(method, path, body).await?;
         if !status.is_success() {
             return Err(refused(status, &read(&body)));
         }
@@ -97,7 +109,10 @@ impl Cluster {
             wanted["restoreIdentity"] = true.into();
         }
         let wanted = wanted.to_string();
-        let (status, body) = self.api.call(Method::POST, RESTORE, Some(wanted)).await?;
+        let (status, body) = self
+            .patient
+            .call(Method::POST, RESTORE, Some(wanted))
+            .await?;
         let body = read(&body);
         if let Some(id) = body["backTo"]["backupId"].as_u64() {
             return Ok(id);
