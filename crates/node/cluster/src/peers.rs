@@ -16,6 +16,7 @@ use futures::future::{BoxFuture, FutureExt};
 use prost::Message as _;
 use skep_admin::layout::BROKERS_MAX;
 use skep_consumers::exporters::Exporters;
+use skep_data_dir::EmptyStart;
 use skep_data_dir::ownership::Ownership;
 use skep_dispatch::JobsAvailable;
 use skep_partition::Event;
@@ -523,7 +524,10 @@ impl Handler for NodeHandler {
             if peer.node < GATEWAY_MIN {
                 // Only the side that dials checks the other's data, and a single broker that has
                 // lost its volume may not know the brokers of its former cluster.
-                if self.view.topology().members() == [self.own.node.0] {
+                let may_be_lost = |it: &Arc<Ownership>| it.empty_start() != EmptyStart::Accepted;
+                if self.view.topology().members() == [self.own.node.0]
+                    && nodes.ownership().is_some_and(may_be_lost)
+                {
                     nodes.learn(std::slice::from_ref(&peer.address));
                 }
                 nodes.unasked.insert(peer.node);
