@@ -37,7 +37,7 @@ fn route(config: &KafkaConfig, value_type: ValueType) -> Option<(&str, &[RecordT
 #[test]
 fn example_of_the_guide_is_read() {
     let guide = include_str!("../../../../../docs/guides/kafka.md");
-    let yaml = guide.split("```").nth(1).unwrap().strip_prefix("yaml");
+    let yaml = guide.split("```").find_map(|it| it.strip_prefix("yaml\n"));
     let config = read(&source(yaml.unwrap(), &[])).unwrap();
     assert_eq!(config.servers, ["kafka-1:9093", "kafka-2:9093"]);
     let events = &[RecordType::Event][..];
