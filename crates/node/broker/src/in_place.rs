@@ -18,21 +18,25 @@ use skep_recovery::identity::Keeper;
 use skep_recovery::in_place::{DataDirectory, Host, InPlace, Peers, SystemClock, places};
 
 use crate::VERSION;
-use crate::broker::request_timeout;
 use crate::operations::admin_of;
 
 /// Timeout for the answer to an order. Only checks take longer than a moment.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Lets this broker take part in restores.
-pub fn start(config: &BrokerConfig, router: &Arc<Router>, identity: &Arc<Keeper>) -> Arc<InPlace> {
+pub fn start(
+    config: &BrokerConfig,
+    router: &Arc<Router>,
+    identity: &Arc<Keeper>,
+    request_timeout: Duration,
+) -> Arc<InPlace> {
     let host = Host {
         id: config.node_id,
 
         // Several releases have the same version.
         release: format!("{VERSION} at feature level {}", FeatureLevel::LATEST.0),
         clock: Arc::new(SystemClock),
-        peers: Arc::new(Brokers(Arc::clone(router), request_timeout(config))),
+        peers: Arc::new(Brokers(Arc::clone(router), request_timeout)),
         disk: Arc::new(DataDirectory::new(config)),
         identity: Some(Arc::clone(identity)),
     };
