@@ -6,7 +6,7 @@
 pub mod blocks;
 mod cluster_variables;
 pub mod steps;
-mod workers;
+pub mod workers;
 
 use proptest::prelude::*;
 use proptest::sample::Index;

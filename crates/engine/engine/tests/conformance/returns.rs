@@ -12,8 +12,9 @@ use skep_protocol::{
 
 use crate::harness::Harness;
 use crate::helpers::{answered, created, delete, latest, refusal, resume, suspend};
-use crate::random::blocks::{block, processes};
+use crate::random::blocks::{Block, block, processes};
 use crate::random::steps::{Step, apply, resume_all, step};
+use crate::random::workers::{Report, Worker};
 use crate::random::{cases, run_to_the_end};
 
 /// An instance as it is now.
@@ -492,6 +493,23 @@ fn goes_on((processes, before, after): (&[String], &Steps, &Steps), returns: boo
     harness.advance(1_001);
     harness.assert_clean();
     events_from(&harness, from)
+}
+
+#[test]
+fn compensation_of_a_completed_scope_ends_after_a_return() {
+    let scope = Block::Scope(Box::new(Block::Undoable));
+    let both = Block::Inclusive(Box::new(scope), Box::new(Block::Undoable));
+    let worker = Worker {
+        with_lease: false,
+        finds_secrets: false,
+    };
+    let work = || (Step::Work(worker, Report::Complete), 0);
+    let course = (
+        &processes(&Block::Undone(Box::new(both)))[..],
+        &[work(), work()][..],
+        &[][..],
+    );
+    assert_eq!(goes_on(course, true), goes_on(course, false));
 }
 
 proptest! {

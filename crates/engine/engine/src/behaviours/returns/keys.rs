@@ -173,6 +173,7 @@ fn visit_keyed(element: &mut PastElement, visit: &mut dyn FnMut(&mut i64)) {
         visit(&mut one.value.compensable_activity_scope_key);
         visit(&mut one.value.throw_event_instance_key);
         visit(&mut one.value.compensation_handler_instance_key);
+        one.value.enclosing.iter_mut().for_each(&mut *visit);
     }
 }
 

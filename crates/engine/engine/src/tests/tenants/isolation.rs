@@ -132,7 +132,12 @@ fn run(tenants: [Option<Tenant>; 2], actions: &[Action]) -> [Vec<String>; 2] {
             }
             let answer = ask(&mut world, partition, command);
             assert!(answer.iter().all(|it| it.tenant == *tenant), "{answer:?}");
-            seen[who].push(format!("{answer:?}"));
+            // Partition 1 does not know the tenant of a process that drains only elsewhere, so it
+            // tells a member that there is none.
+            seen[who].push(match (step, &answer) {
+                (Step::Delete(_), Err(_)) => "rejected".to_owned(),
+                _ => format!("{answer:?}"),
+            });
         }
     }
     for partition in &mut world.partitions {
@@ -164,6 +169,7 @@ fn describe(record: &Record) -> Option<String> {
     match value {
         // These span tenants.
         RecordValue::MessageBatch(_) | RecordValue::JobBatch(_) => None,
+        RecordValue::ResourceDeletion(_) if rejection.is_some() => None,
         // These contain encoded keys, or only a copy of the resources.
         RecordValue::CommandDistribution(_)
         | RecordValue::BufferedCommand(_)

@@ -437,9 +437,10 @@ fn ad_hoc(
 ) -> ProcessBuilder {
     let (first, second) = (format!("first-{id}"), format!("second-{id}"));
     let (meet, last) = (format!("meet-{id}"), format!("last-{id}"));
+    // A bare name as the output element would hide `n` from the gateways inside.
     let attributes = format!(
         "activeElementsCollection=\"=[&quot;{first}&quot;,&quot;{second}&quot;]\" \
-         outputCollection=\"out\" outputElement=\"=n\""
+         outputCollection=\"out\" outputElement=\"=n + 0\""
     );
     let builder = builder
         .ad_hoc_sub_process(&format!("sub-{id}"), &attributes)
