@@ -32,15 +32,6 @@ def skep(*arguments: str) -> str:
     return run("kubectl", "exec", FIRST, "--", "env", *CREDENTIALS, "skep", *arguments)
 
 
-def skep_by_port_forward(*arguments: str) -> str:
-    with subprocess.Popen(["kubectl", "port-forward", FIRST, "9600"], stdout=subprocess.PIPE, text=True) as forward:
-        try:
-            require(forward.stdout.readline().startswith("Forwarding"), "the port is not forwarded")
-            return run("env", "SKEP_ADDRESS=localhost:9600", *CREDENTIALS, "image/out/bin/skep", *arguments)
-        finally:
-            forward.terminate()
-
-
 def pods() -> list[Json]:
     return get(f"pods?labelSelector=app={BROKERS}")["items"]
 
@@ -166,7 +157,7 @@ def lose_all_volumes_and_restore(ledger: Ledger) -> None:
         await_pods(4, "started")
         eventually(lambda: skep("restore", "cluster", "--dry-run", f"--address={BROKERS}:9600"))
         require(not any(container(pod)["ready"] for pod in pods()), "a broker is ready without its data")
-        skep_by_port_forward("restore", "cluster", "--to", "now", "--restore-identity", "--yes")
+        skep("restore", "cluster", "--to", "now", "--restore-identity", "--yes")
         await_pods(4)
         eventually(lambda: require_replicas(4))
 
