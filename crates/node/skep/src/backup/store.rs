@@ -101,12 +101,12 @@ impl Store {
         } else if other.is_none()
             && (address::selection().is_some() || address::has_management_option())
         {
+            // A released script may read another store, or set a variable for its other commands.
+            let must_match = address::selection().is_some() && !is_named
+                || address::has_management_option() && proof == Proof::Required;
             let proof = proof.min(Proof::IfReachable);
             match same_cluster::refuse_foreign(source, &store, &config, proof).await {
-                // A released script may have set the variable for its other commands.
-                Err(failure) if is_named && !address::has_management_option() => {
-                    eprintln!("warning: {failure}");
-                }
+                Err(failure) if !must_match => eprintln!("warning: {failure}"),
                 checked => checked?,
             }
         }

@@ -89,6 +89,8 @@ fn what_is_configured_here_is_not_taken_for_the_selected_cluster() {
     let management = format!("--management={}", second.variable("SKEP_MANAGEMENT"));
     let (code, said) = first.fails(&["backup", "delete", "1", "--store", &management]);
     assert!(code == 2 && said.contains("has other backups"), "{said}");
+    let listed = first.run(&["backup", "list", "--store", &management]);
+    assert!(listed.status.success() && text_of(&listed).contains("warning: "));
     second.skep(&["backup", "verify", "1", &address]);
     let (code, said) = first.fails(&["restore", "--backupId=1", &address]);
     assert!(code == 2 && said.contains("restore cluster"), "{said}");
