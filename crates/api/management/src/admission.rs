@@ -4,10 +4,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::body::{Body, Bytes, to_bytes};
-use axum::http::StatusCode;
+use axum::http::{Method, StatusCode};
 use axum::response::Response as HttpResponse;
 use futures::future::BoxFuture;
-use skep_admin::{Admin, Reply, Request, RequestError, Response};
+use skep_admin::orders::Order;
+use skep_admin::{Admin, Reply, Request, RequestError, Response, RestoreStep};
 use skep_system::rate::{Bucket, Rate};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
@@ -23,6 +24,30 @@ pub(crate) const REQUESTS_MAX: usize = 64;
 /// Rate of these requests: far higher than a waiting operator needs, and low enough not to slow
 /// down partitions.
 const REQUESTS: Rate = Rate::new(100, 500);
+
+/// Least timeout of a request that checks an in-place restore. The check reads the store for as long
+/// as its latency and size require, and raising the configured timeout would need a restart.
+const RESTORE_CHECK_TIMEOUT: Duration = Duration::from_secs(5 * 60);
+
+/// The time that a request gets even if the configured timeout is shorter.
+pub(crate) fn least_timeout(request: &Request) -> Duration {
+    match request {
+        Request::CheckRestore(_)
+        | Request::StartRestore(_)
+        | Request::RestoreStep(RestoreStep {
+            order: Order::Check { .. },
+        }) => RESTORE_CHECK_TIMEOUT,
+        _ => Duration::ZERO,
+    }
+}
+
+/// The same for an HTTP request.
+pub(crate) fn least_http_timeout(method: &Method, path: &str) -> Duration {
+    match (method, path) {
+        (&Method::POST, "/v2/restore") => RESTORE_CHECK_TIMEOUT,
+        _ => Duration::ZERO,
+    }
+}
 
 /// Reads a body, or returns the response that refuses it.
 pub async fn read_body(body: Body) -> Result<Bytes, Box<HttpResponse>> {
@@ -90,7 +115,8 @@ impl Admin for LimitedAdmin {
                 return self.admin.execute(request).await;
             }
             let _permit = self.admission.admit()?;
-            within(self.timeout, self.admin.execute(request)).await?
+            let timeout = self.timeout.max(least_timeout(&request));
+            within(timeout, self.admin.execute(request)).await?
         })
     }
 }

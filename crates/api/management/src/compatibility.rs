@@ -2,6 +2,7 @@
 //! is needed only for a rolling upgrade from those releases. New operations are not added here.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Router;
 use axum::body::{Body, to_bytes};
@@ -17,7 +18,7 @@ use skep_admin::{
 };
 use tower::ServiceExt;
 
-use crate::admission::read_body;
+use crate::admission::{least_http_timeout, read_body};
 use crate::endpoints::{ForwardedBy, ROUTES};
 use crate::link::{ANSWER_BYTES_MAX, Answered, Asked, Link, TOO_LONG};
 use crate::responses::{JSON, NOTHING, failed, message, no_content, nothing, ok, status};
@@ -84,7 +85,7 @@ async fn send(
         target,
         body: body.map_or_else(Vec::new, |body| body.to_string().into_bytes()),
     };
-    let answered = link.send(asked, access(method)).await;
+    let answered = link.send(asked, access(method), Duration::ZERO).await;
     let answered = answered.map_err(RequestError::in_transport)?;
     let kind = match answered.status {
         200..300 => return Ok(answered),
@@ -146,7 +147,11 @@ pub async fn forward(
         target: head.uri.to_string(),
         body: body.to_vec(),
     };
-    match link.send(asked, access(head.method.as_str())).await {
+    let timeout = least_http_timeout(&head.method, head.uri.path());
+    match link
+        .send(asked, access(head.method.as_str()), timeout)
+        .await
+    {
         Ok(Answered { status, body }) => {
             let status = StatusCode::from_u16(status).unwrap_or(StatusCode::BAD_GATEWAY);
             let form = (!body.is_empty()).then_some([(header::CONTENT_TYPE, JSON)]);

@@ -1,5 +1,7 @@
 //! The connection to another node's admin service.
 
+use std::time::Duration;
+
 use futures::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use skep_admin::{Access, Reply, RequestError};
@@ -41,7 +43,13 @@ impl Answered {
 /// Reaches a certain broker, or any.
 pub trait Link: Send + Sync + 'static {
     /// Sends a request. `access` tells whether it may be repeated after a lost connection.
-    fn send(&self, asked: Asked, access: Access) -> BoxFuture<'_, Reply<Answered>>;
+    /// The answer is awaited for at least `least_timeout`.
+    fn send(
+        &self,
+        asked: Asked,
+        access: Access,
+        least_timeout: Duration,
+    ) -> BoxFuture<'_, Reply<Answered>>;
 
     /// Whether the feature level shows that all brokers have the admin service.
     fn is_upgraded(&self) -> bool;

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use skep_admin::{Admin, Reply, Request, RequestError, Response};
 
+use crate::admission::least_timeout;
 use crate::compatibility;
 use crate::endpoints::{Endpoint, Exposure};
 use crate::link::{ANSWER_BYTES_MAX, Answered, Asked, Link, TOO_LONG};
@@ -47,7 +48,8 @@ impl Admin for Remote {
                 target: TARGET.to_owned(),
                 body: json!(call).to_string().into_bytes(),
             };
-            let answered = self.link.send(asked, call.request.access()).await;
+            let (access, timeout) = (call.request.access(), least_timeout(&call.request));
+            let answered = self.link.send(asked, access, timeout).await;
             let answered = answered.map_err(RequestError::in_transport)?;
             // The feature level is not consulted: a cluster that needs a restore may not know it.
             if compatibility::is_unknown(&answered) {

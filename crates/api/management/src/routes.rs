@@ -15,7 +15,7 @@ use skep_admin::Admin;
 use skep_tls::Listener;
 use tower::ServiceExt;
 
-use crate::admission::{Admission, BODY_BYTES_MAX, LimitedAdmin, within};
+use crate::admission::{Admission, BODY_BYTES_MAX, LimitedAdmin, least_http_timeout, within};
 use crate::endpoints::{Endpoint, Exposure, ForwardedBy, ROUTES};
 use crate::health::{self, HealthNow, MetricsNow};
 use crate::link::{Answered, Asked, Link};
@@ -199,6 +199,7 @@ fn bounded(router: Router, request_timeout: Duration) -> Router {
 
 /// Answers every request within the timeout.
 async fn within_time(State(timeout): State<Duration>, request: Request, next: Next) -> Response {
+    let timeout = timeout.max(least_http_timeout(request.method(), request.uri().path()));
     let response = within(timeout, next.run(request)).await;
     response.unwrap_or_else(|error| failed(&error))
 }

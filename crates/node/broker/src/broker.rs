@@ -382,7 +382,7 @@ fn managed(
     if let Some(store) = &store {
         crate::store_peers::connect(&store.owned, router, &shared.membership);
     }
-    let in_place = in_place::start(config, router, identity, request_timeout(config));
+    let in_place = in_place::start(config, router, identity);
     let owned = store.as_ref().map(|store| Arc::clone(&store.owned));
     Arc::new_cyclic(|node| ManagedNode {
         scaling: scaling::open(host, node.clone()),

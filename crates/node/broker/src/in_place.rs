@@ -24,19 +24,14 @@ use crate::operations::admin_of;
 const ORDER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Lets this broker take part in restores.
-pub fn start(
-    config: &BrokerConfig,
-    router: &Arc<Router>,
-    identity: &Arc<Keeper>,
-    request_timeout: Duration,
-) -> Arc<InPlace> {
+pub fn start(config: &BrokerConfig, router: &Arc<Router>, identity: &Arc<Keeper>) -> Arc<InPlace> {
     let host = Host {
         id: config.node_id,
 
         // Several releases have the same version.
         release: format!("{VERSION} at feature level {}", FeatureLevel::LATEST.0),
         clock: Arc::new(SystemClock),
-        peers: Arc::new(Brokers(Arc::clone(router), request_timeout)),
+        peers: Arc::new(Brokers(Arc::clone(router))),
         disk: Arc::new(DataDirectory::new(config)),
         identity: Some(Arc::clone(identity)),
     };
@@ -50,8 +45,7 @@ pub fn start(
     in_place
 }
 
-/// With the time limit of an operator's request.
-struct Brokers(Arc<Router>, Duration);
+struct Brokers(Arc<Router>);
 
 impl Peers for Brokers {
     fn members(&self) -> Vec<u32> {
@@ -74,12 +68,7 @@ impl Peers for Brokers {
     }
 
     fn send(&self, broker: u32, order: Order) -> BoxFuture<'_, Reply<Report>> {
-        let time_limit = match order {
-            // It reads the store for as long as the size of the backup requires.
-            Order::Check { .. } => self.1.max(ORDER_TIMEOUT),
-            _ => ORDER_TIMEOUT,
-        };
-        let admin = admin_of(&self.0, NodeId(broker), time_limit);
+        let admin = admin_of(&self.0, NodeId(broker), ORDER_TIMEOUT);
         Box::pin(async move { admin.call(RestoreStep { order }).await })
     }
 }

@@ -70,14 +70,20 @@ struct NodeLink {
 }
 
 impl Link for NodeLink {
-    fn send(&self, asked: Asked, access: Access) -> BoxFuture<'_, Reply<Answered>> {
+    fn send(
+        &self,
+        asked: Asked,
+        access: Access,
+        least_timeout: Duration,
+    ) -> BoxFuture<'_, Reply<Answered>> {
+        let time_limit = self.time_limit.max(least_timeout);
         let (nodes, request) = (&self.router.nodes, request(asked));
         Box::pin(async move {
             if let Some(broker) = self.broker {
-                return answered(broker, nodes.ask(broker, request, self.time_limit).await);
+                return answered(broker, nodes.ask(broker, request, time_limit).await);
             }
             for broker in nodes.brokers() {
-                match nodes.ask(broker, request.clone(), self.time_limit).await {
+                match nodes.ask(broker, request.clone(), time_limit).await {
                     Err(error) if may_ask_another(access == Access::Read, &error) => {}
                     answer => return answered(broker, answer),
                 }

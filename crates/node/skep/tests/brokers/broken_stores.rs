@@ -7,8 +7,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::common::Place;
+use crate::common::cluster::Cluster;
 use crate::common::fault_proxy::{FaultProxy, Mode};
-use crate::common::s3::{BUCKET, S3, SECRET, place_for};
+use crate::common::s3::{BUCKET, S3, SECRET, place_for, store_in_s3};
 use crate::common::small_disk::{SmallDisk, with_small_disks};
 use crate::common::{PAUSE, Running, free_port, repository, text_of};
 
@@ -163,6 +164,35 @@ fn a_slow_store_slows_the_backup_down_and_nothing_else() {
     scene.take("1");
     scene.assert_undisturbed();
     scene.assert_completes("1");
+}
+
+#[test]
+#[ignore = "needs versitygw, which ./test extended installs"]
+fn in_place_restore_waits_for_a_broker_that_checks_slowly() {
+    /// Longer than the default timeout of a request.
+    const OUTAGE: Duration = Duration::from_secs(17);
+
+    let root = tempfile::tempdir().unwrap();
+    let s3 = S3::start(root.path());
+    let proxies = [(); 2].map(|()| FaultProxy::start(s3.port));
+    let mut cluster = Cluster::new(2, 1, 2);
+    for (place, proxy) in cluster.places.iter_mut().zip(&proxies) {
+        store_in_s3(place, &proxy.endpoint());
+    }
+    cluster.set(CALL_TIMEOUT, "120s");
+    let _brokers = cluster.start();
+    cluster.places[0].take_backup(1);
+
+    proxies[1].set(Mode::Hang);
+    let said = std::thread::scope(|scope| {
+        scope.spawn(|| {
+            proxies[1].await_hung_request();
+            std::thread::sleep(OUTAGE);
+            proxies[1].set(Mode::Pass);
+        });
+        cluster.places[0].skep(&["restore", "cluster", "--backupId=1", "--yes"])
+    });
+    assert!(said.contains("was restored to backup 1"), "{said}");
 }
 
 #[test]

@@ -127,7 +127,12 @@ impl Link for FakeGateway {
     fn is_upgraded(&self) -> bool {
         self.1
     }
-    fn send(&self, asked: Asked, _: Access) -> BoxFuture<'_, Result<Answered, RequestError>> {
+    fn send(
+        &self,
+        asked: Asked,
+        _: Access,
+        _: std::time::Duration,
+    ) -> BoxFuture<'_, Result<Answered, RequestError>> {
         Box::pin(async move {
             match &self.0 {
                 Some(broker) => Ok(broker.answer(asked).await),

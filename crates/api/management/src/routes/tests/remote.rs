@@ -12,7 +12,12 @@ use super::*;
 struct Release(Api, &'static [&'static str]);
 
 impl Link for Release {
-    fn send(&self, mut asked: Asked, _: Access) -> BoxFuture<'_, Reply<Answered>> {
+    fn send(
+        &self,
+        mut asked: Asked,
+        _: Access,
+        _: std::time::Duration,
+    ) -> BoxFuture<'_, Reply<Answered>> {
         if self.1.iter().any(|prefix| asked.target.starts_with(prefix)) {
             asked.target = "/unknown".to_owned();
         }
