@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skep_backup::RestoreError;
+use skep_config::OnEmptyStart;
 use skep_data_dir::ownership::Ownership;
 use skep_data_dir::{Census, EmptyStart, Reset, RestoreMarker, Switch, record_fingerprint};
 use skep_recovery::in_place::{ALL_TIMEOUT, places};
@@ -146,7 +147,20 @@ impl Membership {
         let may_be_dialled = would_found && self.started.elapsed() < patience;
         !(has_peers && is_sole_voter)
             || self.started.elapsed() >= LAYOUT_TIMEOUT && !would_found
-            || !may_be_dialled && nodes.has_tried_contacts() && nodes.layouts.is_current(&layout)
+            || !(may_be_dialled || would_found && self.lacks_required_contact())
+                && nodes.has_tried_contacts()
+                && nodes.layouts.is_current(&layout)
+    }
+
+    /// Without a store, only the contact points can tell an empty start from a first one.
+    fn lacks_required_contact(&self) -> bool {
+        let mut others = self.router.nodes.contacted();
+        others.remove(&self.router.own);
+        let mut internal = self.config.cluster.internal.iter();
+        self.config.backup.on_empty_start == OnEmptyStart::Wait
+            && self.host.store().is_none()
+            // One of the contact points may be this broker.
+            && internal.any(|it| it.contacts.len() > others.len() + 1)
     }
 
     /// Reports an empty broker that keeps waiting for the layout.

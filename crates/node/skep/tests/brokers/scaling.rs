@@ -309,3 +309,35 @@ fn first_broker_that_has_founded_a_second_cluster_stops_and_is_not_killed() {
         }
     });
 }
+
+#[test]
+fn empty_first_broker_without_a_store_waits_for_its_contact_points() {
+    const PORT: &str = "ZEEBE_BROKER_NETWORK_INTERNALAPI_PORT";
+    let mut first = Place::new(2);
+    let mut others = spares(&mut first, 2);
+    let address = |place: &Place| format!("127.0.0.1:{}", place.variable(PORT));
+    let contacts = Vec::from_iter(others.iter().chain([&first]).map(address)).join(",");
+    for place in others.iter_mut().chain([&mut first]) {
+        place.set("ZEEBE_BROKER_CLUSTER_INITIALCONTACTPOINTS", &contacts);
+        place.set("ZEEBE_BROKER_DATA_BACKUP_ONEMPTYSTART", "wait");
+        place.unset("ZEEBE_BROKER_DATA_BACKUP_STORE");
+        place.unset("ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH");
+    }
+    let running = Vec::from_iter(others.iter().chain([&first]).map(begin));
+    others.iter().chain([&first]).for_each(await_ready);
+    change(&first, "scale --brokers 3 --replicas 3");
+    orders::deploy(&first);
+    let created = orders::create(&first, 10);
+    running.into_iter().for_each(|it| it.kill());
+    first.lose_data();
+
+    let _broker = begin(&first);
+    eventually(|| match first.try_get("/actuator/health") {
+        Ok((_, said)) if said.contains("a contact point does not respond") => Ok(()),
+        other => Err(format!("{other:?}")),
+    });
+    assert_eq!(first.get("/actuator/health/readiness").0, 503);
+    let _others = Vec::from_iter(others.iter().map(begin));
+    await_ready(&first);
+    orders::each_once(&created, &first);
+}
