@@ -104,6 +104,11 @@ pub fn has_management_option() -> bool {
     HAS_MANAGEMENT_OPTION.get() == Some(&true)
 }
 
+/// Whether `SKEP_MANAGEMENT` is set.
+pub fn has_management_variable() -> bool {
+    variable(APIS[2].variable).is_some()
+}
+
 /// Why addresses were not found, by the text that stands in for each.
 static UNKNOWN: OnceLock<BTreeMap<String, String>> = OnceLock::new();
 
@@ -157,8 +162,8 @@ impl Named<'_> {
             })
     }
 
-    /// The addresses that count, each with the option or variable that has it. The one address
-    /// overrides the variables of the APIs.
+    /// The addresses that count, each with the option or variable that has it. Only `--address`
+    /// is sure to be meant to override the variables of the APIs.
     fn all(&self) -> Vec<(String, Seed)> {
         let seed = |name, address: Option<String>, api| {
             let address = address?;
@@ -167,27 +172,42 @@ impl Named<'_> {
         let option = |id, api| seed(format!("--{id}"), self.option(id), api);
         let variable = |name: &str, api| seed(name.to_owned(), (self.variable)(name), api);
         let general = option(OPTION, None).or_else(|| variable(VARIABLE, None));
-        let counts = general.is_none();
+        let (counts, has_general) = (self.option(OPTION).is_none(), general.is_some());
         let own = APIS.map(|api| {
             option(api.option, Some(api))
                 .or_else(|| variable(api.variable, Some(api)).filter(|_| counts))
         });
         let clients = CLIENT_VARIABLES.map(|(name, api)| variable(name, Some(api)));
-        let clients = clients.into_iter().filter(|_| counts);
+        let clients = clients.into_iter().filter(|_| !has_general);
         Vec::from_iter([general].into_iter().chain(own).chain(clients).flatten())
     }
 
-    /// Why the default address is not that of the broker whose file `--config` names.
-    fn contradiction(&self) -> Option<String> {
-        let file = self.matches.try_get_one::<PathBuf>("config").ok()??;
-        let is_typed = self.matches.value_source("config") == Some(ValueSource::CommandLine);
-        if !is_typed || !self.all().is_empty() {
+    /// Why the default address is not that of the broker whose file is named.
+    async fn contradiction(&self, tls: &TlsArguments, insecure: Option<bool>) -> Option<String> {
+        let typed = self.matches.try_get_one::<PathBuf>("config").ok().flatten();
+        let file =
+            (typed.cloned()).or_else(|| (self.variable)("SKEP_CONFIG").map(PathBuf::from))?;
+        if !self.all().is_empty() {
             return None;
         }
-        let broker = configuration::of_broker(Some(file)).ok()?.read;
-        let port = broker.management.address.port();
-        (!APIS[2].default.ends_with(&format!(":{port}"))).then(|| format!(
-            "--config does not select a cluster, and its management port {port} is not the default one. Add --address HOST:{port}"
+        let broker = configuration::of_broker(Some(&file)).ok()?.read;
+        let (port, api) = (broker.management.address.port(), Some(APIS[2]));
+        let [named, default] = [
+            format!("http://127.0.0.1:{port}"),
+            APIS[2].default.to_owned(),
+        ]
+        .map(|address| Seed { address, api });
+        if named.address == default.address {
+            return None;
+        }
+        // Several brokers of one cluster may share this machine.
+        if let Some(cluster) = named.cluster(tls, insecure).await
+            && default.cluster(tls, insecure).await == Some(cluster)
+        {
+            return None;
+        }
+        Some(format!(
+            "the file of --config or SKEP_CONFIG does not select a cluster, and its management port {port} is not the default one. Add --address HOST:{port}"
         ))
     }
 
@@ -233,7 +253,7 @@ pub async fn choose(command: &clap::Command, matches: &ArgMatches) -> Vec<(&'sta
     let management = APIS[2].option;
     HAS_MANAGEMENT_OPTION.get_or_init(|| named.option(management).is_some());
     if find("yes").and(find(management)).is_some()
-        && let Some(reason) = named.contradiction()
+        && let Some(reason) = named.contradiction(&tls, insecure).await
     {
         let placeholder = format!("unknown://{management}");
         unknown.insert(placeholder.clone(), reason);

@@ -99,7 +99,9 @@ impl Store {
         } else if address::is_explicit() && other.is_none() {
             same_cluster::refuse_foreign(source, &store, &config, proof).await?;
         } else if other.is_none()
-            && (address::selection().is_some() || address::has_management_option())
+            && (address::selection().is_some()
+                || address::has_management_option()
+                || address::has_management_variable() && proof == Proof::Required)
         {
             // A released script may read another store, or set a variable for its other commands.
             let must_match = address::selection().is_some() && !is_named

@@ -8,7 +8,7 @@ use std::net::TcpListener;
 use serde_json::{Value, json};
 
 use crate::common::orders::deploy;
-use crate::common::{Place, Running, SKEP, text_of};
+use crate::common::{Place, Running, SKEP, free_port, text_of};
 use crate::sinks::eventually;
 
 const VARIABLES: [&str; 3] = ["ZEEBE_ADDRESS", "CAMUNDA_REST_ADDRESS", "SKEP_MANAGEMENT"];
@@ -104,6 +104,15 @@ fn what_is_configured_here_is_not_taken_for_the_selected_cluster() {
     for line in [&cancel[..], &["status"], &["restore", "undo", "--dry-run"]] {
         assert!(text_of(&first.run(line)).contains("different clusters"));
     }
+    first.set("SKEP_MANAGEMENT", second.variable("SKEP_MANAGEMENT"));
+    let said = text_of(&first.run(&["backup", "delete", "1", "--store", "--dry-run"]));
+    assert!(
+        said.contains("warning: the configured backup store"),
+        "{said}"
+    );
+    let own = first.variable("CAMUNDA_REST_ADDRESS").to_owned();
+    first.set("SKEP_ADDRESS", &own);
+    assert!(text_of(&first.run(&cancel)).contains("different clusters"));
 }
 
 #[test]
@@ -209,16 +218,26 @@ fn dev_is_quiet_and_stops_if_its_rest_port_is_taken() {
 fn file_of_another_broker_does_not_lead_to_the_default_cluster() {
     let mut place = Place::without_store(1);
     place.variables.clear();
+    let port = free_port();
     std::fs::write(
         place.directory.path().join("b.yaml"),
-        "management.server.port: 9610",
+        format!("management.server.port: {port}"),
     )
     .unwrap();
-    for command in ["backup delete 1", "restore --cluster --backupId=1"] {
-        let line = format!("{command} --dry-run --config=b.yaml");
+    for command in [
+        "backup delete 1",
+        "restore --cluster --backupId=1",
+        "backup delete 2",
+        "restore cluster --backupId=2",
+    ] {
+        let mut line = format!("{command} --dry-run");
+        match command.ends_with('1') {
+            true => line.push_str(" --config=b.yaml"),
+            false => place.set("SKEP_CONFIG", "b.yaml"),
+        }
         let (code, said) = place.fails(&Vec::from_iter(line.split(' ')));
         assert!(
-            code == 4 && said.contains("Add --address HOST:9610"),
+            code == 4 && said.contains(&format!("Add --address HOST:{port}")),
             "{said}"
         );
     }
