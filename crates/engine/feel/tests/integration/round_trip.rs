@@ -55,7 +55,9 @@ fn times() -> impl Strategy<Value = Time> {
         Just(Zone::Local),
         Just(Zone::Offset(0)),
         (-64_800..=64_800).prop_map(Zone::Offset),
-        proptest::sample::select(regions()).prop_map(Zone::Region),
+        // As in Java, the region `GMT+0` is read as `GMT`.
+        proptest::sample::select(regions())
+            .prop_map(|it| Zone::parse(it.iana_name().unwrap()).unwrap()),
     ];
     let nanos = prop_oneof![Just(0), Just(120_000_000), 0..1_000_000_000u32];
     (
