@@ -15,8 +15,9 @@ orchestration:
     requests: {cpu: 200m}
   # Emulated processors can take longer to answer than the defaults of a second allow.
   startupProbe: {timeoutSeconds: 10}
-  readinessProbe: {timeoutSeconds: 10}
+  # Ten times the default, as is the election timeout.
+  readinessProbe: {timeoutSeconds: 10, failureThreshold: 30}
   env:
     - {name: ZEEBE_BROKER_CLUSTER_HEARTBEATINTERVAL, value: 1s}
     - {name: ZEEBE_BROKER_CLUSTER_ELECTIONTIMEOUT, value: 10s}
-    - {name: ZEEBE_BROKER_GATEWAY_CLUSTER_REQUESTTIMEOUT, value: 5m}
+    - {name: ZEEBE_BROKER_GATEWAY_CLUSTER_REQUESTTIMEOUT, value: 60s}
