@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
+from functools import partial
 from http.client import HTTPConnection, HTTPException
 
 from guest import Json, eventually, require
@@ -122,20 +123,29 @@ class Ledger:
         """Jobs show the engine's state, whereas searches show the index."""
         running = {key: {"order": order} for key, order in self.orders.items() if key not in self.completed}
         for kind in ("payment", "shipping"):
-            require_same(f"{kind} jobs", self.work(kind), running)
+            self.work(kind, running)
         self.completed |= running.keys()
 
-    def work(self, kind: str) -> dict[str, Json]:
-        """Completes all jobs of the type, and gives their variables by instance key."""
+    def work(self, kind: str, expected: dict[str, Json]) -> None:
+        """Completes all jobs of the type, which must have these variables by instance key."""
         seen: dict[str, Json] = {}
-        request = {"type": kind, "timeout": 3_600_000, "maxJobsToActivate": 100, "requestTimeout": 5000}
-        while jobs := self.call("jobs/activation", request)["jobs"]:
-            for job in jobs:
-                key = job["processInstanceKey"]
-                require(key not in seen, f"instance {key} has two {kind} jobs")
-                seen[key] = job["variables"]
-                self.call(f"jobs/{job['jobKey']}/completion", {})
-        return seen
+        request = {"type": kind, "timeout": 120_000, "maxJobsToActivate": 100, "requestTimeout": 5000}
+
+        # Leaders change after a restart. The jobs of a lost activation return after their timeout.
+        def drain() -> None:
+            while jobs := self.call("jobs/activation", request)["jobs"]:
+                for job in jobs:
+                    seen[job["jobKey"]] = job
+                    eventually(partial(self.complete_job, job["jobKey"]))
+            require_same(f"{kind} jobs", {job["processInstanceKey"]: job["variables"] for job in seen.values()}, expected)
+
+        eventually(drain)
+        require(len(seen) == len(expected), f"an instance has two {kind} jobs")
+
+    def complete_job(self, key: str) -> None:
+        """A job is not found if an attempt with an unknown outcome has completed it."""
+        status, text = self.send(f"jobs/{key}/completion", {})
+        require(status in (204, 404), f"the completion of job {key} answered {status}: {text}")
 
     def __str__(self) -> str:
         names = {UNSENT: "no connection", UNANSWERED: "no answer"}
