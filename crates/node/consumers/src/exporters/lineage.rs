@@ -365,31 +365,37 @@ impl Lineage for StoreLineage {
         }
         let Ancestry { history, log, .. } = self.recorded()?;
         let mut log = &log;
-        while let Some(parent) = history
-            .first_of(log)
-            .and_then(|one| history.get(one.parent?))
+        while let Some(timeline) = history.first_of(log)
+            && let Some(parent) = timeline.parent.and_then(|number| history.get(number))
         {
+            // A partition that a running cluster has added begins at 0. The earlier logs have no archive
+            // of it, which must not be taken for the sign of a restore that has added it.
+            let count = timeline.origin.as_ref().map_or(0, |it| it.partition_count);
+            if (1..self.partition.0).contains(&count) {
+                break;
+            }
             let own = self.archive_of(log, self.partition)?;
             let first = self.archive_of(log, DEPLOYMENT_PARTITION)?;
             let own_before = self.archive_of(&parent.log, self.partition)?;
             let first_before = self.archive_of(&parent.log, DEPLOYMENT_PARTITION)?;
             // A partition that a restore has added continues the positions of partition 1, and has no
-            // earlier archive. One that a running cluster has added begins at 0.
-            let added = ask(&self.runtime, async move {
+            // earlier archive.
+            let found = ask(&self.runtime, async move {
+                let archived = own.position_before(0).await?;
+                if archived == Some(Position(0)) {
+                    return Ok(archived);
+                }
                 let at = first.agreement(&own_before.log).await?;
                 // Its own branch point is unknown until its first segment is archived.
                 let known = own.agreement(&own_before.log).await?;
                 let is_added = (known.is_none_or(|known| known == Position(0)) || known == at)
                     && own_before.position_before(0).await?.is_none()
                     && first_before.position_before(0).await?.is_some()
-                    && own
-                        .position_before(0)
-                        .await?
-                        .is_none_or(|own| Some(own) >= at);
-                Ok::<_, RestoreError>((is_added, at))
+                    && archived.is_none_or(|own| Some(own) >= at);
+                Ok::<_, RestoreError>(at.filter(|_| is_added))
             })?;
-            if let (true, Some(at)) = added {
-                return Ok(at);
+            if let Some(beginning) = found {
+                return Ok(beginning);
             }
             log = &parent.log;
         }

@@ -152,3 +152,31 @@ fn webhook_agrees_with_files_after_faults_and_growth() {
     assert_eq!(expected.await_in(|| receiver.records()), 0);
     assert!(matches!(expected.extent(), (_, 2, 2)));
 }
+
+#[test]
+fn partition_that_was_added_after_earlier_restores_is_caught_up_from_the_archive() {
+    let (receiver, mut site) = (Receiver::start(ACCEPT, None), primary(1, 1));
+    export_files(&mut site.places[0]);
+    receiver.configure(&mut site.places[0], "hook", &[]);
+    let (_broker, place) = (site.start(), &site.places[0]);
+    let restore = || {
+        place.insist(&["backup", "take", "--wait"]);
+        place.skep(&["restore", "cluster", "--backupId=latest", "--yes"]);
+        await_ready(place);
+    };
+    deploy(place);
+    for _ in 0..2 {
+        create(place, 10);
+        restore();
+    }
+    place.insist(&["cluster", "scale", "--partitions", "2", "--yes"]);
+    Expected::after_orders(&site.places, 4).await_in(|| receiver.records());
+
+    receiver.set(Mode::Refuse(503));
+    Expected::after_orders(&site.places, 4);
+    restore();
+    let expected = Expected::after_orders(&site.places, 4);
+    receiver.set(ACCEPT);
+    assert_eq!(expected.await_in(|| receiver.records()), 0);
+    assert_eq!((expected.extent().1, expected.extent().2), (2, 4));
+}
