@@ -154,7 +154,7 @@ pub async fn rehearse(
         Some(plan) => plan.moment.manifests().cloned().collect(),
         None => found.partitions,
     };
-    let config = alone(config, manifests.len() as u32, &scratch.0);
+    let mut config = alone(config, manifests.len() as u32, &scratch.0);
 
     let begun = Instant::now();
     let request = RestoreRequest {
@@ -171,6 +171,9 @@ pub async fn rehearse(
         .await?
         .notes;
     let restored_in = begun.elapsed();
+    // As at every start: messages may be routed to fewer partitions than the backup has.
+    let layout = skep_data_dir::starting_layout(&config)?;
+    config.cluster.detach_layout(layout);
 
     let mut expected = Vec::new();
     for manifest in &manifests {

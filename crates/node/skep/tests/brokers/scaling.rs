@@ -259,7 +259,10 @@ fn unchanged_configurations_restore_a_scaled_cluster() {
     let created = orders::create(&first, 10);
     first.take_backup(1);
     drop(brokers);
-    first.skep(&["backup", "rehearse", "1"]);
+    // A wrong routing stops the partitions only a moment after their start.
+    for _ in 0..8 {
+        first.skep(&["backup", "rehearse", "1"]);
+    }
     first.lose_data();
     second.lose_data();
     for (place, reason) in [(&first, "partitionsCount"), (&second, "would get no data")] {
