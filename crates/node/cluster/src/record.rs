@@ -182,12 +182,13 @@ impl RecordService {
             timeline.is_some() && it.revision > 0 && level.supports(Feature::RecordedOwnership)
         });
         let edit = |record: &mut ClusterRecord| {
-            // A later revision alone changes no decision, and is not worth a version.
+            // A later revision alone is worth a version only during a change. A broker that returns
+            // then would take the sessions that it has missed for those of a clone.
             let is_recorded = |new: &Ownership| {
-                record
-                    .ownership
-                    .iter()
-                    .any(|it| (&it.store, it.verdict) == (&new.store, new.verdict))
+                record.ownership.iter().any(|it| {
+                    (&it.store, it.verdict) == (&new.store, new.verdict)
+                        && (record.change.is_none() || it.revision >= new.revision)
+                })
             };
             if !claim.iter().all(is_recorded) {
                 record.ownership.clone_from(&claim);
