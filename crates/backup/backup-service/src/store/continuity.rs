@@ -34,7 +34,7 @@ pub struct Continuity {
     state: Mutex<State>,
     /// Held during a write. The value is the version of the activation on the disk.
     saved: Mutex<u64>,
-    /// Signals that there is new evidence.
+    /// Signals that there is new evidence, or a higher key floor.
     pub(super) changed: Notify,
 }
 
@@ -180,6 +180,7 @@ impl Continuity {
     /// Raises the key floor, because the volume may lack work that reached no store.
     pub fn jump_keys(&self) {
         self.change(|state| self.jump(state));
+        self.changed.notify_one();
     }
 
     /// Declares that the cluster may have lost committed work. Keys jump at once. With a store, a
@@ -231,6 +232,7 @@ impl Continuity {
         });
         let counter = next_key_counter(start.key_counter, self.key_floor(), age_ms);
         self.key_counter.fetch_max(counter, Ordering::Relaxed);
+        self.changed.notify_one();
         counter
     }
 

@@ -302,12 +302,17 @@ impl OwnedStore {
 
     async fn pursue(&self) {
         let mut backoff = Backoff::new(VIEW_PAUSE * 4, CHECK_INTERVAL);
+        let mut floor = 0;
         while self.permit().state != State::Superseded {
             let view = self.view();
+            let former_floor = std::mem::replace(&mut floor, self.continuity.published_floor());
             let attempt = async {
                 let _turn = self.turn.lock().await;
                 if !self.is_settled() {
                     self.attempt(None).await;
+                } else if floor > former_floor && !self.is_read_only.load(Ordering::Acquire) {
+                    // A restore must know of these keys. After a failure, the next check repeats it.
+                    let _ = timeout(STORE_TIMEOUT, self.publish_floor()).await;
                 }
             };
             if timeout(ATTEMPT_TIMEOUT, attempt).await.is_err() {

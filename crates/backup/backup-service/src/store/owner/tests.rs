@@ -5,10 +5,13 @@
 use std::sync::Weak;
 
 use futures::future::BoxFuture;
-use skep_backup::BackupId;
+use skep_backup::history::highest_key_floor;
+use skep_backup::{BackupId, RetryPolicy};
 use skep_blob::{BlobStore, GuardedStore, MemoryBlobStore};
 use skep_data_dir::{Incarnation, write_store_owner};
 use skep_ownership::Access;
+use skep_partition::EpochStart;
+use skep_protocol::{Epoch, Index, PartitionId, Position};
 
 use super::driver::CHECK_INTERVAL;
 use super::guard::FENCE_INTERVAL;
@@ -183,6 +186,27 @@ async fn an_owner_returns_after_a_test_restore_and_reports_the_fork() {
     assert_eq!((owns(&old).await, old.fork()), (1, Some(2)));
     old.choose().await.unwrap();
     assert_eq!(old.problem(), None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_owner_publishes_the_counter_of_a_later_leader_at_once() {
+    const COUNTER: u64 = 1 << 48;
+    let (store, owner, _at) = owned().await;
+    tokio::spawn(Arc::clone(&owner).run());
+    // With paused time, a sleep ends only when all other tasks wait.
+    tokio::time::sleep(CHECK_INTERVAL / 10).await;
+    let start = EpochStart {
+        index: Index(9),
+        epoch: Epoch(2),
+        position: Position(42),
+        time: None,
+        previous_time: 0,
+        key_counter: COUNTER,
+    };
+    owner.continuity().begin_epoch(PartitionId(1), &start);
+    tokio::time::sleep(Duration::from_millis(1)).await;
+    let floor = highest_key_floor(&*store, &RetryPolicy::never()).await;
+    assert_eq!(floor.unwrap(), COUNTER);
 }
 
 #[tokio::test(start_paused = true)]
