@@ -3,6 +3,7 @@
 use proptest::prelude::*;
 use skep_engine::tables::element_instances::ElementState;
 use skep_index::{Rows, agreement};
+use skep_protocol::RejectionType;
 use skep_query::Entity;
 
 use crate::blocks;
@@ -80,7 +81,10 @@ proptest! {
             check(&mut world);
         }
         if cancel && !world.harness.active().is_empty() {
-            world.step(|harness| harness.cancel(instance)).unwrap();
+            // One that a step has terminated may still wait for listeners.
+            if let Err(rejection) = world.step(|harness| harness.cancel(instance)) {
+                assert_eq!(rejection.rejection_type, RejectionType::InvalidState);
+            }
             check(&mut world);
         }
     }

@@ -437,10 +437,11 @@ fn ad_hoc(
 ) -> ProcessBuilder {
     let (first, second) = (format!("first-{id}"), format!("second-{id}"));
     let (meet, last) = (format!("meet-{id}"), format!("last-{id}"));
-    // A bare name as the output element would hide `n` from the gateways inside.
+    // A bare name as the output element would hide `n` from the gateways inside. A collection named
+    // `out` would replace that of an enclosing loop, possibly by one that is too short for it.
     let attributes = format!(
         "activeElementsCollection=\"=[&quot;{first}&quot;,&quot;{second}&quot;]\" \
-         outputCollection=\"out\" outputElement=\"=n + 0\""
+         outputCollection=\"results\" outputElement=\"=n + 0\""
     );
     let builder = builder
         .ad_hoc_sub_process(&format!("sub-{id}"), &attributes)
@@ -453,7 +454,7 @@ fn ad_hoc(
         .connect_to(&meet)
         .leave();
     match until_first {
-        true => builder.completes_if("=count(out) > 0"),
+        true => builder.completes_if("=count(results) > 0"),
         false => builder,
     }
 }
