@@ -1,11 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { address, healthy, picture, withPage } from "./page.ts";
+import { hasFocus } from "./user-tasks.ts";
 
 test("a backup is taken, and tells how to go back to it", async () => {
   await withPage("/backups", async (page) => {
     await page.getByRole("button", { name: "Take a backup" }).click();
-    const id = await page.getByLabel(/Backup ID/).inputValue();
+    // The field exists a frame before its dialog opens.
+    const field = page.getByLabel(/Backup ID/);
+    await hasFocus(field);
+    const id = await field.inputValue();
     await page.keyboard.press("Enter");
     const backup = page.getByRole("listitem").filter({ hasText: new RegExp(`Backup ${id}\\b`) });
     await backup.getByRole("button", { name: "Verify" }).click();
