@@ -69,7 +69,7 @@ pub async fn run(arguments: StandbyArguments) -> Result<(), Failure> {
             force,
             confirmation,
         } => {
-            let status = site.status().await?;
+            let status = wait::across_restart(async || site.status().await).await?;
             if confirmation.dry_run {
                 let text = report::status(&status) + "Dry run: nothing was changed.\n";
                 return site.print(&status, &text);
@@ -199,7 +199,7 @@ impl Site {
         role: SiteRole,
         plan: &ChangeReport,
     ) -> Result<(), Failure> {
-        self.status().await?;
+        wait::across_restart(async || self.status().await).await?;
         let run = async {
             let report = match self.call(path, Some(body)).await {
                 // The restart may have cut the response off.

@@ -14,6 +14,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const RESTART_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long a site may answer without a sign of the change: a gateway asks any of its brokers.
 const UNKNOWN_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long a restarting broker may be unreachable. Short, because a wrong address looks the same.
+const UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The end of a role change.
 pub struct Goal<'a> {
@@ -47,6 +49,28 @@ pub fn require_no_change(status: &StandbyStatus) -> Result<(), Failure> {
             Err(Failure::new(Code::TimedOut, text))
         }
         _ => Ok(()),
+    }
+}
+
+/// Reads the status of a site that may be restarting, as an old primary does to rejoin by itself.
+pub async fn across_restart(
+    mut status: impl AsyncFnMut() -> Result<StandbyStatus, Failure>,
+) -> Result<StandbyStatus, Failure> {
+    let mut deadline = None;
+    loop {
+        let failure = match status().await {
+            Err(failure) if failure.code() == Code::Unreachable => failure,
+            result => return result,
+        };
+        let deadline = deadline.get_or_insert_with(|| {
+            let seconds = UNREACHABLE_TIMEOUT.as_secs();
+            eprintln!("  no answer; waiting up to {seconds} s in case the broker is restarting");
+            Instant::now() + UNREACHABLE_TIMEOUT
+        });
+        if Instant::now() >= *deadline {
+            return Err(failure);
+        }
+        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -165,6 +189,19 @@ mod tests {
         let check = |failure| require_no_change(&standby("own", failure)?).map_err(|it| it.code());
         assert_eq!(check(None), Err(Code::TimedOut));
         assert_eq!(check(Some("lost")), Ok(()));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_an_unreachable_site_is_awaited_and_not_for_long() {
+        for (code, wait) in [
+            (Code::Unreachable, UNREACHABLE_TIMEOUT),
+            (Code::Refused, Duration::ZERO),
+        ] {
+            let start = Instant::now();
+            let result = across_restart(async || Err(Failure::new(code, ""))).await;
+            assert_eq!(result.map_err(|failure| failure.code()), Err(code));
+            assert_eq!(start.elapsed().as_secs(), wait.as_secs());
+        }
     }
 
     #[tokio::test(start_paused = true)]

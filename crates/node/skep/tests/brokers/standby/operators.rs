@@ -1,6 +1,10 @@
 //! What operators see of a standby: the command line, its permissions, and the console.
 
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
+
 use serde_json::Value;
+use skep_admin::standby::{SiteRole, StandbyStatus};
 
 use super::{await_standby, is_active, primary, standby_of, start_standby};
 use crate::common::orders::{create, deploy};
@@ -65,6 +69,33 @@ fn promotion_needs_a_permission_and_a_confirmation() {
     assert!(timelines.contains("promotion of a standby"), "{timelines}");
     await_standby(&old.places[0], |status| status["role"] == "STANDBY");
     assert_eq!(json(place, &["diverged"])["isComplete"], true);
+}
+
+/// An old primary restarts as a standby by itself, at any moment of the command.
+#[test]
+fn rejoin_waits_for_a_broker_that_restarts() {
+    let status = StandbyStatus {
+        role: SiteRole::Standby,
+        ..StandbyStatus::default()
+    };
+    let status = serde_json::to_string(&status).unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut place = Place::without_store(1);
+    let address = format!("http://{}", listener.local_addr().unwrap());
+    place.set("SKEP_MANAGEMENT", &address);
+    std::thread::spawn(move || {
+        // Every other connection is cut off: both first reads of the status, and the change.
+        for stream in listener.incoming().skip(1).step_by(2) {
+            let mut stream = stream.unwrap();
+            let mut lines = BufReader::new(&stream).lines().map_while(Result::ok);
+            assert!(lines.next().unwrap().starts_with("GET /actuator/standby "));
+            lines.find(String::is_empty);
+            let length = status.len();
+            let head = format!("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {length}");
+            write!(stream, "{head}\r\n\r\n{status}").unwrap();
+        }
+    });
+    assert_eq!(json(&place, &["rejoin"])["status"]["role"], "STANDBY");
 }
 
 #[test]
