@@ -72,8 +72,9 @@ impl Settings {
     pub fn variables(&self) -> Variables {
         let when = |condition: bool, value: &str| condition.then(|| value.to_owned());
         let Retention { count, hours } = self.retention;
-        // A broker with neither refuses to start with a lease.
-        let has_lease = self.lease && (self.continuous || self.standby);
+        // A broker with neither refuses to start with a lease or a delay.
+        let archives = self.continuous || self.standby;
+        let has_delay = archives && self.delay_ms > 0;
         let all = [
             ("CLUSTER_CLUSTERSIZE", Some(self.brokers.to_string())),
             (
@@ -120,9 +121,9 @@ impl Settings {
             ("STANDBY_ENABLED", when(self.standby, "true")),
             (
                 "STANDBY_DELAY",
-                when(self.delay_ms > 0, &format!("{}ms", self.delay_ms)),
+                when(has_delay, &format!("{}ms", self.delay_ms)),
             ),
-            ("STANDBY_LEASE", when(has_lease, "5s")),
+            ("STANDBY_LEASE", when(archives && self.lease, "5s")),
             ("DRILL", when(self.drill, "true")),
         ];
         all.into_iter()
