@@ -92,7 +92,7 @@ spec:
       containers:
         - name: broker
           args: [broker]
-          image: skep:0.3.0
+          image: skep:0.4.0
           imagePullPolicy: IfNotPresent
           envFrom:
             - configMapRef: {name: skep}

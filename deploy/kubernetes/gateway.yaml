@@ -82,7 +82,7 @@ spec:
       containers:
         - name: gateway
           args: [gateway]
-          image: skep:0.3.0
+          image: skep:0.4.0
           imagePullPolicy: IfNotPresent
           envFrom:
             - configMapRef: {name: skep}

@@ -42,7 +42,7 @@ spec:
       containers:
         - name: restore
           args: [restore, --dry-run, "--backupId=BACKUP_ID"]
-          image: skep:0.3.0
+          image: skep:0.4.0
           imagePullPolicy: IfNotPresent
           envFrom:
             - configMapRef: {name: skep}

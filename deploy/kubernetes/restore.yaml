@@ -120,7 +120,7 @@ spec:
       containers:
         - name: restore
           args: [restore, "--backupId=BACKUP_ID", "--nonce=NONCE"]
-          image: skep:0.3.0
+          image: skep:0.4.0
           imagePullPolicy: IfNotPresent
           envFrom:
             - configMapRef: {name: skep}
@@ -199,7 +199,7 @@ spec:
       containers:
         - name: restore
           args: [restore, "--backupId=BACKUP_ID", "--nonce=NONCE"]
-          image: skep:0.3.0
+          image: skep:0.4.0
           imagePullPolicy: IfNotPresent
           envFrom:
             - configMapRef: {name: skep}
@@ -278,7 +278,7 @@ spec:
       containers:
         - name: restore
           args: [restore, "--backupId=BACKUP_ID", "--nonce=NONCE"]
-          image: skep:0.3.0
+          image: skep:0.4.0
           imagePullPolicy: IfNotPresent
           envFrom:
             - configMapRef: {name: skep}

@@ -25,10 +25,12 @@ impl FeatureLevel {
     pub const V4: FeatureLevel = FeatureLevel(4);
     /// Release 0.3.0.
     pub const V5: FeatureLevel = FeatureLevel(5);
+    /// Release 0.4.0.
+    pub const V6: FeatureLevel = FeatureLevel(6);
     /// The level of the last release. Nothing may be added to it or to a lower one.
-    pub const RELEASED: FeatureLevel = FeatureLevel::V4;
+    pub const RELEASED: FeatureLevel = FeatureLevel::V5;
     /// The highest level that this program supports.
-    pub const LATEST: FeatureLevel = FeatureLevel::V5;
+    pub const LATEST: FeatureLevel = FeatureLevel::V6;
     /// The level of a partition that has recorded none. Levels up to this one are never recorded,
     /// because their releases could not read the record.
     pub const UNRECORDED: FeatureLevel = FeatureLevel::V2;
