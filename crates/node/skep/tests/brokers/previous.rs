@@ -82,7 +82,7 @@ fn the_backup_of_an_earlier_build_can_be_restored() {
         let output = place.run(&["restore", "--backupId=1"]);
         let text = crate::common::text_of(&output);
         assert!(output.status.success(), "{text}");
-        let predates_documents = !["d2d9676e.tar.gz", "71da20f5.tar.gz"]
+        let predates_documents = !["d2d9676e.tar.gz", "71da20f5.tar.gz", "4d0dc365.tar.gz"]
             .iter()
             .any(|name| archive.ends_with(name));
         assert_eq!(

@@ -32,7 +32,11 @@ fn readme_of_each_release_works() {
             std::fs::create_dir(place.directory.path().join("backups")).unwrap();
         }
         let told = follow(&readme.replace("--count 20000", "--count 2000"), place);
-        assert!(told.contains("Completed 5 jobs of type shipping"), "{told}");
+        let jobs = if release.ends_with("0.3.0") { 1000 } else { 5 };
+        assert!(
+            told.contains(&format!("Completed {jobs} jobs of type shipping")),
+            "{told}"
+        );
         if release.ends_with("0.2.0") {
             assert_eq!(running_in(&told), ["1000", "1000", "0", "1000"], "{told}");
         }
