@@ -211,11 +211,22 @@ impl Named<'_> {
         ))
     }
 
-    /// It is no error, because released scripts may rely on it.
-    async fn warn_of_several_clusters(&self, tls: &TlsArguments, insecure: Option<bool>) {
-        let all = self.all();
-        if all.len() < 2 {
-            return;
+    /// Refuses addresses that lead to different clusters. An option decides against the variables
+    /// of the APIs that the command does not use.
+    async fn require_one_cluster(
+        &self,
+        command: &clap::Command,
+        tls: &TlsArguments,
+        insecure: Option<bool>,
+    ) -> Result<(), Failure> {
+        let uses = |api: &Api| command.get_arguments().any(|it| it.get_id() == api.option);
+        let mut all = self.all();
+        if all.iter().any(|(name, _)| name.starts_with("--")) {
+            let is_used = |name: &str| APIS.iter().any(|api| api.variable == name && uses(api));
+            all.retain(|(name, _)| name.starts_with("--") || is_used(name));
+        }
+        if all.len() < 2 || !APIS.iter().any(uses) {
+            return Ok(());
         }
         let clusters = join_all(all.iter().map(|it| it.1.cluster(tls, insecure))).await;
         let mut known = (all.iter().zip(clusters)).filter_map(|(it, cluster)| Some((it, cluster?)));
@@ -224,10 +235,12 @@ impl Named<'_> {
         {
             let [first, other] = [first, other]
                 .map(|(name, seed)| crate::text::line(&format!("{name}={}", seed.address)));
-            eprintln!(
-                "warning: {first} and {other} lead to different clusters. Select one with --address or {VARIABLE} alone"
+            let text = format!(
+                "{first} and {other} lead to different clusters. Remove one of them, or select a cluster with --address"
             );
+            return Err(Failure::new(Code::Usage, text));
         }
+        Ok(())
     }
 }
 
@@ -237,7 +250,10 @@ fn variable(name: &str) -> Option<String> {
 }
 
 /// The values for those options of a command that the user has left to be found.
-pub async fn choose(command: &clap::Command, matches: &ArgMatches) -> Vec<(&'static str, String)> {
+pub async fn choose(
+    command: &clap::Command,
+    matches: &ArgMatches,
+) -> Result<Vec<(&'static str, String)>, Failure> {
     let named = Named { matches, variable };
     let (mut chosen, mut unknown) = (Vec::new(), BTreeMap::new());
     let tls = TlsArguments::from_arg_matches(matches).unwrap_or_default();
@@ -246,10 +262,7 @@ pub async fn choose(command: &clap::Command, matches: &ArgMatches) -> Vec<(&'sta
         Err(_) => variable("ZEEBE_INSECURE_CONNECTION").and_then(|it| it.parse().ok()),
     };
     let find = |id: &str| command.get_arguments().find(|it| it.get_id() == id);
-    // The comparison takes time, so it is only for commands that destroy, or that could mix clusters.
-    if find("yes").is_some() || APIS.iter().filter_map(|it| find(it.option)).count() > 1 {
-        named.warn_of_several_clusters(&tls, insecure).await;
-    }
+    named.require_one_cluster(command, &tls, insecure).await?;
     let management = APIS[2].option;
     HAS_MANAGEMENT_OPTION.get_or_init(|| named.option(management).is_some());
     if find("yes").and(find(management)).is_some()
@@ -281,7 +294,7 @@ pub async fn choose(command: &clap::Command, matches: &ArgMatches) -> Vec<(&'sta
         chosen.push((api.option, address));
     }
     UNKNOWN.get_or_init(|| unknown);
-    chosen
+    Ok(chosen)
 }
 
 #[cfg(test)]

@@ -57,7 +57,7 @@ impl Line {
         if command.get_arguments().any(|it| it.get_id() == "yes") {
             http::name_the_cluster();
         }
-        let addresses = address::choose(command, matches).await;
+        let addresses = address::choose(command, matches).await?;
         self.with_addresses(&addresses).map_err(wrong)
     }
 

@@ -103,9 +103,9 @@ impl Store {
                 || address::has_management_option()
                 || address::has_management_variable() && proof == Proof::Required)
         {
-            // A released script may read another store, or set a variable for its other commands.
-            let must_match = address::selection().is_some() && !is_named
-                || address::has_management_option() && proof == Proof::Required;
+            // Reading another cluster's store changes nothing.
+            let must_match =
+                address::selection().is_some() && !is_named || proof == Proof::Required;
             let proof = proof.min(Proof::IfReachable);
             match same_cluster::refuse_foreign(source, &store, &config, proof).await {
                 Err(failure) if !must_match => eprintln!("warning: {failure}"),
