@@ -192,11 +192,11 @@ zeebe:
         # When a backup is taken: an interval such as PT1H, a cron expression of six fields such as 0 0 3 * * * (second, minute, hour, day of month, month, day of week; in the broker's time zone), or none.
         schedule:
         retention:
-          # Keeps the scheduled backups of this time until now, such as P7D, and the one before them. Of the rules for retention, each keeps what it says; without any, all backups stay.
+          # Keeps the restore points, base backups and scheduled backups of this period, such as 7d, and the backup before it; none for no such rule. Each retention rule keeps what it says. Without any, restore points and base backups are kept for 30 days, and all other backups stay.
           window:
-          # Keeps this number of the latest scheduled backups; 0 for no such rule.
+          # Keeps this number of the latest base and scheduled backups; 0 for no such rule.
           count: 0
-          # Keeps the last scheduled backup of each hour, for this number of hours that have one.
+          # Keeps the last base or scheduled backup of each hour, for this number of hours that have one.
           hourly: 0
           # The same for days, in the broker's time zone.
           daily: 0
@@ -216,10 +216,10 @@ zeebe:
         uploadBytesPerSecond: 0
         # Which replica of a partition uploads its state: LEADER, or FOLLOWER to spare the leader (which uploads it if no follower can).
         uploadFrom: LEADER
-        # What a cluster without data does if the store has backups, until a restore or 'skep cluster accept-empty': report (it serves, and health reports it) or wait (it serves nothing, also while the store cannot be read).
-        onEmptyStart: report
-        # Whether the partitions' logs are stored all the time, so that every second since the first backup can be restored, and the loss of all brokers loses at most continuousInterval and checkpointInterval together.
-        continuous: false
+        # What a cluster without data does if the store has backups, until a restore or 'skep cluster accept-empty': wait (it serves nothing, also while the store cannot be read) or report (it serves, and health reports it).
+        onEmptyStart: wait
+        # With a backup store: whether the partitions' logs are archived all the time, so that every second of the retention window can be restored, and the loss of all brokers loses at most continuousInterval and checkpointInterval together.
+        continuous: true
         # With the continuous backup: time between two moments that can be restored, from 100ms to 1h.
         checkpointInterval: 1s
         # With the continuous backup: how often what is new is stored, from 100ms to 1h. Shorter intervals cost more requests to the store.
@@ -227,7 +227,7 @@ zeebe:
         # With the continuous backup: bytes of a partition's log that are stored at once, even before the interval is over.
         continuousBytes: 4MB
     standby:
-      # Whether a broker without data starts as a standby of the cluster in the backup store. Implies the continuous backup. Afterwards the data directory determines the role, so the setting can stay after a promotion.
+      # Whether a broker without data starts as a standby of the cluster in the backup store. Needs the continuous backup. Afterwards the data directory determines the role, so the setting can stay after a promotion.
       enabled: false
       # How far a standby stays behind the primary, from 1s to 365d; 0 for no delay. It can be promoted to any point since.
       delay: 0
@@ -263,7 +263,7 @@ zeebe:
       # Where the index is kept; index below the data directory if not given.
       directory:
       retention:
-        # How long ended process instances can be found.
+        # How long ended process instances can be found, such as 365d or 30min; none for no limit. Camunda's retention settings are read too.
         minimumAge: 30d
         # Size of the index, such as 50GB, above which the oldest ended process instances are removed earlier. If not given, the free disk space decides.
         maximumSize:

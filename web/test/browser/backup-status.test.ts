@@ -18,11 +18,9 @@ async function script(page: Page, status: Partial<Recovery>, isDamaged = false):
     { backupId: "1", timeMs: takenMs, damaged: false },
   ];
   const answers = {
-    runtime: bases.map(({ backupId, damaged }) => ({
+    all: bases.map(({ backupId, damaged }) => ({
       backupId,
-      state: "COMPLETED",
-      sound: !damaged,
-      details: [],
+      backup: { state: "COMPLETED", sound: !damaged, details: [] },
     })),
     recovery: {
       restorable: true,

@@ -72,7 +72,7 @@ impl Purges {
         }
         self.automatic_backups.map_or(Ok(()), |key| {
             Err(RequestError::Conflict(format!(
-                "A purge is refused while {key} is set: the empty state would become the latest restore point. Run tests on a separate broker, such as 'skep dev --test'"
+                "A purge is refused while {key} is on: the empty state would become the latest restore point. Run tests on a separate broker, such as 'skep dev --test', or switch that off"
             )))
         })
     }

@@ -8,9 +8,9 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use serde_json::{Value, json};
 use skep_admin::{
-    Admin, BackupState, DeleteBackup, GetBackup, GetBackupHistory, GetBackupSchedule,
-    GetRecoveryStatus, GetStoreKey, ListBackups, RequestError, ResetBackupState, TakeBackup,
-    TakeNextBackup, TakeStoreOver,
+    Admin, Backup, BackupId, BackupState, DeleteBackup, GetBackup, GetBackupHistory,
+    GetBackupSchedule, GetRecoveryStatus, GetStoreKey, ListAllBackups, ListBackups, RequestError,
+    ResetBackupState, TakeBackup, TakeNextBackup, TakeStoreOver,
 };
 
 use crate::responses::{failed, json_response, message, no_content, ok};
@@ -94,13 +94,14 @@ fn scheduled(id: u64) -> String {
     )
 }
 
-/// Parses the id of a backup that may exist. 0 is an id only where `skep dev` has used it.
-async fn stored_id(admin: &dyn Admin, text: &str) -> Option<u64> {
-    if text != "0" {
-        return parse_id(text);
+/// Parses the id of a backup that may exist. 0 is an id only where `skep dev` of 0.3.0 has used it.
+async fn stored_id(admin: &dyn Admin, text: &str) -> Option<BackupId> {
+    let id = text.parse().ok()?;
+    if id != BackupId::new(0) {
+        return Some(id);
     }
-    let initial = admin.call(GetBackup { id: 0 }).await.ok()?;
-    (initial.state != BackupState::DoesNotExist).then_some(0)
+    let initial = admin.call(GetBackup { id }).await.ok()?;
+    (initial.state != BackupState::DoesNotExist).then_some(id)
 }
 
 /// `GET /actuator/backups/{id}`, as in 8.1, with the newer fields in addition. An id that ends in
@@ -140,9 +141,21 @@ pub async fn show_newer(State(admin): State<Arc<dyn Admin>>, Path(id): Path<Stri
     }
 }
 
-/// `GET /actuator/backups`.
-pub async fn list(State(admin): State<Arc<dyn Admin>>) -> Response {
+/// `GET /actuator/backups`; with `?all=true`, base backups too.
+pub async fn list(State(admin): State<Arc<dyn Admin>>, RawQuery(query): RawQuery) -> Response {
+    if query.as_deref() == Some("all=true") {
+        match admin.call(ListAllBackups {}).await {
+            Ok(all) => return listed(&all),
+            // Brokers of 0.3.0 have no base backups of this kind.
+            Err(RequestError::Unsupported) => {}
+            Err(error) => return failed(&error),
+        }
+    }
     list_by_prefix(&*admin, "").await
+}
+
+fn listed(all: &[Backup]) -> Response {
+    json_response(StatusCode::OK, &all.iter().map(shapes::listed).collect())
 }
 
 async fn list_by_prefix(admin: &dyn Admin, prefix: &str) -> Response {
@@ -151,7 +164,7 @@ async fn list_by_prefix(admin: &dyn Admin, prefix: &str) -> Response {
     }
     let prefix = prefix.to_owned();
     match admin.call(ListBackups { prefix }).await {
-        Ok(all) => json_response(StatusCode::OK, &all.iter().map(shapes::listed).collect()),
+        Ok(all) => listed(&all),
         Err(error) => failed(&error),
     }
 }

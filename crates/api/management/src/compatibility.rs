@@ -13,8 +13,8 @@ use axum::response::{IntoResponse, Response as HttpResponse};
 use serde_json::{Value, json};
 use skep_admin::orders::Order;
 use skep_admin::{
-    Access, Admin, Backup, BackupState, DeleteBackup, GetBackup, GetBackupState, GetBroker,
-    ListBackups, Reply, Request, RequestError, Response, RestoreStep, TakeBackup,
+    Access, Admin, Backup, BackupId, BackupState, DeleteBackup, GetBackup, GetBackupState,
+    GetBroker, ListBackups, Reply, Request, RequestError, Response, RestoreStep, TakeBackup,
 };
 use tower::ServiceExt;
 
@@ -111,7 +111,7 @@ fn access(method: &str) -> Access {
 }
 
 /// Earlier gateways recognise a missing backup by this text.
-fn no_backup(id: u64) -> RequestError {
+fn no_backup(id: BackupId) -> RequestError {
     RequestError::NotFound(format!("There is no backup with the id {id}"))
 }
 

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use skep_admin::{
-    Admin, CancelRestore, CheckRestore, DiscardPrevious, GetRestore, ListPrevious, Point,
+    Admin, BackupId, CancelRestore, CheckRestore, DiscardPrevious, GetRestore, ListPrevious, Point,
     PreviewRestore, Reply, RequestError, RestoreTarget, Selection, StartRestore,
 };
 
@@ -163,12 +163,11 @@ fn stored(wanted: &Wanted) -> Result<Option<Point>, RequestError> {
         return Ok(Some(Point::LatestBackup));
     }
     // Newer clients write numbers of 64 bits as texts.
-    let text = id.as_str().map(str::parse);
-    let number = text.map_or_else(|| id.as_u64(), |parsed| parsed.ok());
-    match number.filter(|id| *id > 0 && *id <= i64::MAX as u64) {
+    let parsed = BackupId::deserialize(id).ok();
+    match parsed.filter(|id| *id > BackupId::new(0) && id.number <= BackupId::MAX.number) {
         Some(id) => Ok(Some(Point::Backup(id))),
         None => Err(RequestError::Invalid(format!(
-            "a backup id is a whole number above 0, but it is {id}"
+            "a backup id is a whole number above 0, or names a base backup, but it is {id}"
         ))),
     }
 }
@@ -192,7 +191,11 @@ mod tests {
             r#"{"backupIds":[7]}"#,
             r#"{"backupIds":["7"],"dryRun":true}"#,
         ] {
-            assert_eq!(stored(text), Ok(Some(Point::Backup(7))), "{text}");
+            assert_eq!(
+                stored(text),
+                Ok(Some(Point::Backup(BackupId::new(7)))),
+                "{text}"
+            );
         }
         assert_eq!(stored(r#"{"undo":"latest"}"#), Ok(None));
         assert_eq!(stored(r#"{"to":"now"}"#), Ok(Some(Point::Newest)));

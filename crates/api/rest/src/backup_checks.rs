@@ -8,7 +8,7 @@ use skep_dispatch::Leader;
 use skep_gateway::rest::admin::call_on;
 use skep_gateway::rest::asked::{Asked, Json};
 use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Key, answers};
+use skep_gateway::rest::shape::answers;
 use skep_protocol::PartitionId;
 
 use crate::backups::{Accepted, id};
@@ -16,7 +16,7 @@ use crate::backups::{Accepted, id};
 answers! {
     /// A verification or rehearsal of a backup.
     BackupCheck {
-        backup_id: Key,
+        backup_id: String,
         /// `VERIFICATION` or `REHEARSAL`.
         kind: &'static str,
         /// `RUNNING`, `PASSED` or `FAILED`.
@@ -69,7 +69,7 @@ fn shown(check: Check) -> BackupCheck {
         Some(Err(reason)) => ("FAILED", Some(reason)),
     };
     BackupCheck {
-        backup_id: Key(check.backup_id.cast_signed()),
+        backup_id: check.backup_id.to_string(),
         kind: match check.kind {
             Kind::Verification => "VERIFICATION",
             Kind::Rehearsal => "REHEARSAL",

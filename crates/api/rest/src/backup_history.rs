@@ -1,18 +1,18 @@
 //! What can be restored: the recovery status, the history of the backup store, and previews.
 //!
-//! Backup ids are strings here, because they can exceed 2^53. Times are epoch milliseconds.
+//! Backup ids are strings here, because they can exceed 2^53 or name a base backup. Times are epoch milliseconds.
 
 use std::str::FromStr;
 
 use jiff::Timestamp;
 use skep_admin::{
-    Cause, GetBackupHistory, GetBackupSchedule, GetRecoveryStatus, Point, PreviewRestore, Relation,
-    Selection,
+    BackupId, Cause, GetBackupHistory, GetBackupSchedule, GetRecoveryStatus, Point, PreviewRestore,
+    Relation, Selection,
 };
 use skep_gateway::rest::admin::call;
 use skep_gateway::rest::asked::{Asked, Json};
 use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Key, answers};
+use skep_gateway::rest::shape::answers;
 
 answers! {
     /// What a restore would give if all brokers were lost now.
@@ -23,7 +23,7 @@ answers! {
         restorable: bool,
         timeline: Option<u32>,
         restore_point_ms: Option<u64>,
-        base_backup_id: Option<Key>,
+        base_backup_id: Option<String>,
         /// The current RPO of the continuous backup; 0 only if all work can be restored.
         milliseconds_behind: Option<u64>,
         needs_backup: bool,
@@ -40,7 +40,7 @@ answers! {
         /// The current one is last.
         timelines: Vec<Timeline>,
         backups: Vec<TimelineBackup>,
-        latest_backup_id: Option<Key>,
+        latest_backup_id: Option<String>,
         ranges: Vec<RestorableRange>,
         gaps: Vec<ArchiveGap>,
         /// Earlier ranges and gaps may be missing.
@@ -56,11 +56,11 @@ answers! {
         relation: &'static str,
         began_ms: Option<u64>,
         branch_ms: Option<u64>,
-        base_backup_id: Option<Key>,
+        base_backup_id: Option<String>,
     }
     /// A completed backup.
     TimelineBackup {
-        backup_id: Key,
+        backup_id: String,
         timeline: u32,
         time_ms: u64,
         /// `CURRENT`, `ANCESTOR` or `ABANDONED`.
@@ -86,7 +86,7 @@ answers! {
     RestorePreview {
         timeline: u32,
         time_ms: u64,
-        base_backup_id: Key,
+        base_backup_id: String,
         applies_archive: bool,
         /// For one replica of every partition, without the search index.
         read_bytes: u64,
@@ -167,13 +167,13 @@ pub async fn timelines(asked: Asked, (): ()) -> Result<Json<BackupHistory>, Prob
 
 /// Plans a restore, by default to the newest restore point.
 pub async fn preview(asked: Asked, (): ()) -> Result<Json<RestorePreview>, Problem> {
-    let backup: Option<i64> = parameter(&asked, "backupId", "a backup id")?;
+    let backup: Option<BackupId> = parameter(&asked, "backupId", "a backup id")?;
     let to: Option<Timestamp> = parameter(&asked, "to", "a time such as 2026-12-18T14:03:07Z")?;
     let timeline = parameter(&asked, "timeline", "the number of a timeline")?;
     let point = match (backup, to, timeline) {
         (None, None, _) => Point::Newest,
         (None, Some(time), _) => Point::At(time.as_millisecond()),
-        (Some(id @ 1..), None, None) => Point::Backup(id.unsigned_abs()),
+        (Some(id), None, None) if id > BackupId::new(0) => Point::Backup(id),
         _ => {
             let text = "Expected backupId to be above 0, and not combined with to or timeline";
             return Err(Problem::invalid_argument(text));
@@ -204,8 +204,8 @@ fn parameter<T: FromStr>(asked: &Asked, name: &str, expected: &str) -> Result<Op
     })
 }
 
-fn key(backup_id: u64) -> Key {
-    Key(backup_id.cast_signed())
+fn key(backup_id: BackupId) -> String {
+    backup_id.to_string()
 }
 
 fn cause(cause: Cause) -> &'static str {

@@ -4,8 +4,8 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use serde_json::Value;
 use skep_admin::{
-    Backup, BackupPart, BackupState, Checkpoint, DeleteBackup, GetBackup, GetBackupState,
-    ListBackups, ResetBackupState, TakeNextBackup,
+    Backup, BackupId, BackupPart, BackupState, Checkpoint, DeleteBackup, GetBackup, GetBackupState,
+    ListAllBackups, ListBackups, ResetBackupState, TakeNextBackup,
 };
 use skep_gateway::rest::admin::call;
 use skep_gateway::rest::asked::{Answer, Asked, Json};
@@ -44,6 +44,13 @@ answers! {
         /// Size of what earlier backups did not have.
         new_bytes: Option<u64>,
         details: Vec<PartitionBackup>,
+    }
+    /// A backup of the backup API, or a base backup.
+    AnyBackup {
+        /// Such as `3`, or `3-base1` for the first base backup after backup 3.
+        backup_id: String,
+        /// Its status, in which a base backup has the id that it follows.
+        backup: RuntimeBackup,
     }
     /// A partition's part of a backup.
     PartitionBackup {
@@ -93,12 +100,10 @@ impl<T: Shape + serde::Serialize> Answer for Accepted<T> {
     }
 }
 
-/// The id in the path. The first base backup of `skep dev` has the id 0.
-pub fn id(asked: &Asked) -> Result<u64, Problem> {
-    match asked.key()? {
-        id @ 0.. => Ok(id.unsigned_abs()),
-        id => Err(not_positive(id)),
-    }
+/// The id in the path, which may be that of a base backup.
+pub fn id(asked: &Asked) -> Result<BackupId, Problem> {
+    let parsed = asked.parameter(0).parse();
+    parsed.or_else(|_| Err(not_positive(asked.key()?)))
 }
 
 fn not_positive(id: i64) -> Problem {
@@ -133,12 +138,24 @@ pub async fn list(asked: Asked, (): ()) -> Result<Json<Vec<RuntimeBackup>>, Prob
     Ok(Json(all.into_iter().map(backup).rev().collect()))
 }
 
+/// Lists all backups, base backups too, the newest first.
+pub async fn list_all(asked: Asked, (): ()) -> Result<Json<Vec<AnyBackup>>, Problem> {
+    let all = call(&asked, ListAllBackups {}).await?.into_iter().rev();
+    let all = all.map(|found| AnyBackup {
+        backup_id: found.backup_id.to_string(),
+        backup: backup(found),
+    });
+    Ok(Json(all.collect()))
+}
+
 /// Gets a backup.
 pub async fn get(asked: Asked, (): ()) -> Result<Json<RuntimeBackup>, Problem> {
-    let id = id(&asked)?;
+    // The answer has a number, so only the list of all backups has base backups.
+    let number = asked.key()?;
+    let id = BackupId::new(number.try_into().map_err(|_| not_positive(number))?);
     let found = call(&asked, GetBackup { id }).await?;
     if found.state == BackupState::DoesNotExist {
-        if id == 0 {
+        if number == 0 {
             return Err(not_positive(0));
         }
         let detail = format!("There is no backup with the id {id}");
@@ -150,8 +167,8 @@ pub async fn get(asked: Asked, (): ()) -> Result<Json<RuntimeBackup>, Problem> {
 /// Deletes a backup.
 pub async fn delete(asked: Asked, (): ()) -> Result<(), Problem> {
     match id(&asked)? {
-        0 => Err(Problem::invalid_argument(
-            "Expected a backup id above 0, but it is 0. To delete the base backup of 'skep dev', run 'skep backup delete 0'",
+        BackupId { number: 0, base: 0 } => Err(Problem::invalid_argument(
+            "Expected a backup id above 0, but it is 0. To delete a backup 0 of an earlier 'skep dev', run 'skep backup delete 0'",
         )),
         id => call(&asked, DeleteBackup { id }).await,
     }
@@ -175,7 +192,7 @@ pub async fn reset_state(asked: Asked, (): ()) -> Result<(), Problem> {
 fn backup(found: Backup) -> RuntimeBackup {
     let found = found.without_failed_descriptors();
     RuntimeBackup {
-        backup_id: found.backup_id.cast_signed(),
+        backup_id: found.backup_id.number.cast_signed(),
         state: found.state.as_str().to_owned(),
         failure_reason: found.failure_reason,
         last_verified_at: found.last_verified_at,

@@ -141,7 +141,8 @@ impl Shape for Job {
         let (text, number) = (&String::schema(schemas), &u64::schema(schemas));
         let (key, flag) = (&Key::schema(schemas), &bool::schema(schemas));
         let kind = &one_of(&["BEFORE_END", "ARCHIVE", "BACKUP"]);
-        let point = &object(&[("timeMs", number), ("backupId", number), ("kind", kind)]);
+        let backup = &serde_json::json!({"oneOf": [number, text]});
+        let point = &object(&[("timeMs", number), ("backupId", backup), ("kind", kind)]);
         let element = object(&[("elementId", text), ("hasIncident", flag)]);
         let current = object(&[
             ("state", text),

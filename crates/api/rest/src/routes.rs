@@ -107,6 +107,7 @@ fn operations() -> Vec<Route> {
         Route::new(DELETE, "/backups/runtime/{backupId}", All(R::Backup, P::Delete), "Delete a backup", backups::delete),
         Route::new(POST, "/backups/runtime/{backupId}/verification", All(R::Backup, P::Create), "Start to verify a backup", backup_checks::verify),
         Route::new(POST, "/backups/runtime/{backupId}/rehearsal", All(R::Backup, P::Restore), "Start to rehearse the restore of a backup", backup_checks::rehearse),
+        Route::new(GET, "/backups/all", All(R::Backup, P::Read), "List all backups, base backups too, the newest first", backups::list_all),
         Route::new(GET, "/backups/checks", All(R::Backup, P::Read), "List recent verifications and rehearsals", backup_checks::list),
         Route::new(GET, "/backups/recovery", All(R::Backup, P::Read), "Get the recovery status and the current RPO", backup_history::status),
         Route::new(GET, "/backups/schedule", All(R::Backup, P::Read), "Get the time of the next scheduled backup", backup_history::schedule),

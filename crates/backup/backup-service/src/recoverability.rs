@@ -12,7 +12,7 @@ use skep_backup::{BackupState, RestoreError, RetryPolicy};
 use skep_blob::{BlobStore, hidden_backups};
 
 /// Age at which a base backup is replaced: a long archive is slow to restore.
-const BASE_AGE_MS_MAX: u64 = 24 * 60 * 60 * 1000;
+pub(crate) const BASE_AGE_MS_MAX: u64 = 24 * 60 * 60 * 1000;
 
 /// How far restore points may be dated ahead without a report: an assessment itself takes time.
 const CLOCK_AHEAD_S_MAX: u64 = 60;
@@ -93,7 +93,7 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
         continuous: present.archives.is_some(),
         restorable: coverage.is_some(),
         timeline: current.filter(|_| is_own).map(|current| current.number),
-        base_backup_id: coverage.map(|coverage| coverage.base.0),
+        base_backup_id: coverage.map(|coverage| coverage.base),
         restore_point_ms: coverage.map(|coverage| coverage.time_ms),
         ..RecoveryStatus::default()
     };

@@ -107,7 +107,7 @@ fn request(backup: u64, content: &Arc<Pairs>, base: Option<BaseBackup>) -> Uploa
     UploadRequest {
         identity: PartitionIdentity {
             cluster_id: "bench".into(),
-            backup_id: BackupId(backup),
+            backup_id: BackupId::new(backup),
             partition: PartitionId(1),
             partition_count: 1,
             message_partitions: None,
@@ -208,7 +208,7 @@ async fn main() -> Result<(), Failure> {
     let index = Arc::new(index);
     let base = |backup, dirty| {
         Some(BaseBackup {
-            backup_id: BackupId(backup),
+            backup_id: BackupId::new(backup),
             dirty: Arc::new(dirty),
         })
     };

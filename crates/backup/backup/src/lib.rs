@@ -84,7 +84,7 @@ pub use maintenance::delete::delete_backup;
 pub use maintenance::read_back::{PARTS, PartsRead, ReadBack, read_parts, stored_bytes};
 pub use maintenance::repair::{Mended, RepairReport, repair_backup, repair_cluster_manifest};
 pub use maintenance::reserved::first_unreserved;
-pub use maintenance::retention::{Kept, RetentionRules, Worth};
+pub use maintenance::retention::{Kept, RetentionRules, RetentionScope, Worth};
 pub use maintenance::verify::{Damage, Sample, VerifyReport, verify_backup};
 pub use point::RestorePoint;
 pub use restore::check::verify_state;

@@ -83,7 +83,7 @@ impl DataDir {
         let before = settled_control(path)?;
         if let Some(marker) = &mut restored {
             info!(
-                backup = marker.backup_id.0,
+                backup = %marker.backup_id,
                 "the data directory was restored from a backup"
             );
             // Every broker that has run has a log.

@@ -18,10 +18,18 @@ pub(crate) enum Role {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Incarnation(pub [u8; 16]);
 
+fn id_bytes(backup: BackupId) -> Vec<u8> {
+    let mut bytes = backup.number.to_le_bytes().to_vec();
+    if backup.is_base() {
+        bytes.extend(backup.base.to_le_bytes());
+    }
+    bytes
+}
+
 impl Incarnation {
     /// The same on every node that restores this backup with this nonce.
     pub fn derive(backup: BackupId, cluster_manifest_checksum: &str, nonce: &str) -> Self {
-        let number = backup.0.to_le_bytes();
+        let number = id_bytes(backup);
         let parts = [cluster_manifest_checksum, nonce];
         Self::hash(b"skep incarnation 1", &number, parts)
     }
@@ -30,9 +38,7 @@ impl Incarnation {
     /// counts, too, since the restored partitions have its checkpoint: if one had a later one than
     /// others, these would take that checkpoint for a new backup.
     pub fn of_moment(point: RestorePoint, timeline: &str, nonce: &str) -> Self {
-        let mut number = [0; 16];
-        number[..8].copy_from_slice(&point.backup.0.to_le_bytes());
-        number[8..].copy_from_slice(&point.cut.0.to_le_bytes());
+        let number = [id_bytes(point.backup), point.cut.0.to_le_bytes().into()].concat();
         Self::hash(b"skep moment 1", &number, [timeline, nonce])
     }
 

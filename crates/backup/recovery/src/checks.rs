@@ -128,7 +128,7 @@ impl Checks {
                     }
                 }
             };
-            let work = work.instrument(info_span!("check", ?kind, backup = id.0));
+            let work = work.instrument(info_span!("check", ?kind, backup = %id));
             Handle::current()
                 .block_on(work)
                 .map_err(|error| error.to_string())
@@ -138,7 +138,7 @@ impl Checks {
             let outcome = work.await.unwrap_or_else(|error| Err(error.to_string()));
             info!(
                 ?kind,
-                backup = id.0,
+                backup = %id,
                 ?outcome,
                 "the check of a backup has ended"
             );
@@ -159,12 +159,12 @@ impl Checks {
             )));
         }
         let check = Check {
-            backup_id: id.0,
+            backup_id: id,
             kind,
             started_ms: now_ms(),
             outcome: None,
         };
-        recent.retain(|earlier| (earlier.backup_id, earlier.kind) != (id.0, kind));
+        recent.retain(|earlier| (earlier.backup_id, earlier.kind) != (id, kind));
         recent.push_front(check.clone());
         recent.truncate(KEPT_MAX);
         Ok(check)
@@ -218,7 +218,7 @@ fn require_capacity(id: BackupId, bytes: u64, memory: Budget, spare_disk: u64) -
 fn completed(backup: &Backup) -> Reply<BackupId> {
     let id = backup.backup_id;
     match backup.state {
-        BackupState::Completed => Ok(BackupId(id)),
+        BackupState::Completed => Ok(id),
         BackupState::DoesNotExist => Err(RequestError::NotFound(format!(
             "There is no backup with the id {id}"
         ))),
@@ -302,7 +302,8 @@ mod tests {
 
     #[test]
     fn rehearsal_needs_spare_memory_and_disk_space() {
-        let fits = |memory, disk| require_capacity(BackupId(1), 100, Budget(memory), disk).is_ok();
+        let fits =
+            |memory, disk| require_capacity(BackupId::new(1), 100, Budget(memory), disk).is_ok();
         assert!(fits(500, 500));
         assert!(!fits(300, 500) && !fits(500, 300));
     }

@@ -39,7 +39,7 @@ pub enum WantedPoint {
 impl From<Point> for WantedPoint {
     fn from(point: Point) -> WantedPoint {
         match point {
-            Point::Backup(id) => WantedPoint::Backup(BackupId(id)),
+            Point::Backup(id) => WantedPoint::Backup(id),
             Point::At(ms) => WantedPoint::At(
                 SystemTime::UNIX_EPOCH + Duration::from_millis(ms.max(0).unsigned_abs()),
             ),
@@ -174,7 +174,7 @@ pub async fn preview(
     Ok(RestorePreview {
         timeline,
         time_ms: moment.time_ms,
-        base_backup_id: moment.base.cluster.backup_id.0,
+        base_backup_id: moment.base.cluster.backup_id,
         applies_archive: moment.cut.is_some(),
         read_bytes: partitions.map(|one| one.stored_bytes).chain(journals).sum(),
         newest_ms: moment.newest_ms,

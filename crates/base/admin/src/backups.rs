@@ -3,6 +3,8 @@
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::BackupId;
+
 /// Formats epoch milliseconds in RFC 3339.
 pub fn timestamp(millis: Option<u64>) -> Option<String> {
     let time = Timestamp::from_millisecond(i64::try_from(millis?).ok()?);
@@ -43,7 +45,7 @@ impl BackupState {
 #[serde(rename_all = "camelCase")]
 pub struct Backup {
     /// Its id.
-    pub backup_id: u64,
+    pub backup_id: BackupId,
     /// The aggregated state of all partitions.
     pub state: BackupState,
     /// The reasons of all failed partitions.

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::BackupId;
+
 /// What a check does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
@@ -17,7 +19,7 @@ pub enum Kind {
 #[serde(rename_all = "camelCase")]
 pub struct Check {
     /// The checked backup.
-    pub backup_id: u64,
+    pub backup_id: BackupId,
     /// What it does.
     pub kind: Kind,
     /// When it began, in epoch milliseconds.

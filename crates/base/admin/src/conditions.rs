@@ -124,6 +124,8 @@ kinds! {
         "Start workers for that type, or check their permissions and tenants.";
     ExporterFailing, "EXPORTER_FAILING", Notice,
         "Check the sink; 'skep exporters' has the details.";
+    NotBackedUp, "NOT_BACKED_UP", Notice,
+        "Configure a backup store, beginning with zeebe.broker.data.backup.store. The continuous backup then starts by itself.";
     Backup, "BACKUP", Warning,
         "'skep backup timeline' and the broker's /actuator/health have the details.";
     BackupsStopped, "BACKUPS_STOPPED", Critical,

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::BackupId;
+
 /// The key of a process instance; a string in JSON.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
@@ -106,7 +108,7 @@ pub enum PointKind {
 #[serde(rename_all = "camelCase")]
 pub struct RestorePoint {
     pub time_ms: u64,
-    pub backup_id: u64,
+    pub backup_id: BackupId,
     pub kind: PointKind,
 }
 

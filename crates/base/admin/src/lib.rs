@@ -10,6 +10,7 @@
 //!
 //! **Absent on purpose**: HTTP, the logic of any operation, and dependencies on other Skep crates.
 
+mod backup_id;
 mod backups;
 mod brokers;
 pub mod checks;
@@ -32,6 +33,7 @@ pub mod standby;
 pub mod standby_steps;
 mod writers;
 
+pub use backup_id::{BackupId, InvalidBackupId};
 pub use backups::*;
 pub use brokers::*;
 pub use error::{Reply, RequestError};

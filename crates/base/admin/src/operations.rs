@@ -111,13 +111,15 @@ operations! {
     /// Starts a backup with the next free id, and returns it. Needs scheduled or continuous backups.
     Write take_next_backup(TakeNextBackup {}) -> u64;
     /// Gets a backup. An unknown id has the state `DoesNotExist`.
-    Read get_backup(GetBackup { id: u64 }) -> backups::Backup;
-    /// Lists the backups whose ids begin with these digits, by ascending id.
+    Read get_backup(GetBackup { id: crate::BackupId }) -> backups::Backup;
+    /// Lists all backups, base backups too, by ascending id.
+    Read list_all_backups(ListAllBackups {}) -> Vec<backups::Backup>;
+    /// Lists the backups of the backup API whose ids begin with these digits, by ascending id.
     Read list_backups(ListBackups { prefix: String }) -> Vec<backups::Backup>;
     /// Deletes a backup, if it exists.
-    Write delete_backup(DeleteBackup { id: u64 }) -> ();
+    Write delete_backup(DeleteBackup { id: crate::BackupId }) -> ();
     /// Starts a verification or rehearsal on this broker, which continues after the response.
-    Write start_backup_check(StartBackupCheck { id: u64, kind: checks::Kind }) -> checks::Check;
+    Write start_backup_check(StartBackupCheck { id: crate::BackupId, kind: checks::Kind }) -> checks::Check;
     /// Lists this broker's recent verifications and rehearsals, newest first.
     Read list_backup_checks(ListBackupChecks {}) -> Vec<checks::Check>;
     /// Gets the latest checkpoint and completed backup of each partition.

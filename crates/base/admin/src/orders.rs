@@ -132,7 +132,7 @@ mod tests {
                 Order::Prepare {
                     id: "1".to_owned(),
                     selection: Selection {
-                        point: crate::Point::Backup(7),
+                        point: crate::Point::Backup(crate::BackupId::new(7)),
                         timeline: None,
                     },
                     led_by: 2,

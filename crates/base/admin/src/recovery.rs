@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::BackupId;
+
 /// What a restore would give if all brokers were lost now.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -16,7 +18,7 @@ pub struct RecoveryStatus {
     /// The time of the newest restore point.
     pub restore_point_ms: Option<u64>,
     /// Its base backup.
-    pub base_backup_id: Option<u64>,
+    pub base_backup_id: Option<BackupId>,
     /// With a continuous backup, the age of the oldest work that cannot be restored: the current
     /// RPO. It is 0 only if everything can be restored, and missing if it is unknown.
     pub milliseconds_behind: Option<u64>,
@@ -55,7 +57,7 @@ pub struct RestorePreview {
     /// The time of the restore point.
     pub time_ms: u64,
     /// Its base backup.
-    pub base_backup_id: u64,
+    pub base_backup_id: BackupId,
     /// False if the restore point is that backup itself.
     pub applies_archive: bool,
     /// Bytes to read for one replica of every partition, without the search index.
@@ -97,7 +99,7 @@ pub struct Overview {
     /// The completed backups, the oldest first.
     pub backups: Vec<BackupOverview>,
     /// The backup that `latest` stands for.
-    pub latest_backup_id: Option<u64>,
+    pub latest_backup_id: Option<BackupId>,
     /// The periods in which every cut can be restored.
     pub ranges: Vec<RestorableRange>,
     /// Where the archive is interrupted.
@@ -149,7 +151,7 @@ pub struct TimelineOverview {
     /// The time of the branch point in the parent.
     pub branch_ms: Option<u64>,
     /// The backup that its restore began with.
-    pub base_backup_id: Option<u64>,
+    pub base_backup_id: Option<BackupId>,
     /// The host and data directory of the broker that began it, if they are recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub place: Option<String>,
@@ -160,7 +162,7 @@ pub struct TimelineOverview {
 #[serde(rename_all = "camelCase")]
 pub struct BackupOverview {
     /// Its id.
-    pub backup_id: u64,
+    pub backup_id: BackupId,
     /// The timeline in which it was taken.
     pub timeline: u32,
     /// The time of its checkpoint in partition 1.

@@ -2,12 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::BackupId;
+
 /// A restore point in the backup store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Point {
     /// A backup, by its id.
-    Backup(u64),
+    Backup(BackupId),
     /// The last restore point that is not after this time, in epoch milliseconds.
     At(i64),
     /// The newest restore point there is.
@@ -58,7 +60,7 @@ pub enum ResolvedTarget {
     /// A backup.
     Backup {
         /// Its id.
-        backup_id: u64,
+        backup_id: BackupId,
     },
     /// A restore point in the log archive.
     Time {

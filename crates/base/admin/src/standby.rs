@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::BackupId;
+
 /// What a broker is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
@@ -49,7 +51,7 @@ pub struct Following {
     /// The configured delay; 0 for none.
     pub delay_ms: u64,
     /// The backup that it is loading, if any.
-    pub loading_backup_id: Option<u64>,
+    pub loading_backup_id: Option<BackupId>,
     /// The comparisons of its state with the primary's backups.
     pub verification: Verification,
 }
@@ -65,7 +67,7 @@ pub struct Verification {
     /// Comparisons that could not be made.
     pub skipped: u64,
     /// The last backup that matched.
-    pub last_backup_id: Option<u64>,
+    pub last_backup_id: Option<BackupId>,
     /// When that was found.
     pub last_matched_ms: Option<u64>,
     /// A difference that has not been repaired yet.

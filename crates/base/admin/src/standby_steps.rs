@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::BackupId;
+
 /// A restore point.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -9,7 +11,7 @@ pub struct Point {
     /// The key of the log that contains it.
     pub log: String,
     /// The base backup.
-    pub backup_id: u64,
+    pub backup_id: BackupId,
     /// The cut; 0 for the backup itself.
     pub cut: i64,
     /// Its time, in epoch milliseconds.

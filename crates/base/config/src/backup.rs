@@ -2,7 +2,14 @@
 
 use std::time::Duration;
 
-use crate::{BackupStoreConfig, ConfigError, ContinuousConfig, KeeperConfig, Source};
+use crate::{
+    BackupStoreConfig, ConfigError, ContinuousConfig, KeeperConfig, Source, cluster, standby,
+};
+
+const CONTINUOUS: &str = "zeebe.broker.data.backup.continuous";
+
+/// The first feature level at which base backups have ids of their own.
+const BASE_IDS_LEVEL: u32 = 6;
 
 /// Settings of backups.
 #[derive(Debug, Clone)]
@@ -23,6 +30,9 @@ pub struct BackupConfig {
     pub on_empty_start: OnEmptyStart,
     /// The continuous backup; `None` if it is off.
     pub continuous: Option<ContinuousConfig>,
+    /// Whether base backups get ids of the backup API: the operator has asked for the continuous
+    /// backup, and keeps the cluster at a feature level without other ids.
+    pub bases_take_api_ids: bool,
     /// Schedule, retention and verification.
     pub keeper: KeeperConfig,
     /// Whether a restore refuses backups with a different partition count.
@@ -63,17 +73,31 @@ impl BackupConfig {
         self.store.as_ref()?;
         let schedule = self.keeper.schedule.as_ref();
         let schedule = schedule.map(|_| "zeebe.broker.data.backup.schedule");
-        schedule.or(self
-            .continuous
-            .map(|_| "zeebe.broker.data.backup.continuous"))
+        schedule.or(self.continuous.map(|_| CONTINUOUS))
+    }
+
+    /// Why no backup can be taken, if that is so.
+    pub const fn why_unprotected(&self) -> Option<&'static str> {
+        match (&self.store, self.enabled) {
+            (None, _) => Some("no backup store is configured"),
+            (_, false) => Some("zeebe.broker.experimental.features.enableBackup is false"),
+            _ => None,
+        }
     }
 
     /// Reads and checks the settings.
     pub fn from_source(source: &Source) -> Result<BackupConfig, ConfigError> {
         let rate = source.bytes("zeebe.broker.data.backup.uploadBytesPerSecond")?;
+        let enabled = source.boolean("zeebe.broker.experimental.features.enableBackup")?;
+        let store = BackupStoreConfig::from_source(source)?;
+        let is_asked_for = source.is_explicit(CONTINUOUS)? || source.boolean(standby::ENABLED)?;
+        let continuous = ContinuousConfig::from_source(source)?;
+        let continuous = continuous.filter(|_| is_asked_for || enabled && store.is_some());
+        let level_max = cluster::max_feature_level(source)?;
         Ok(BackupConfig {
-            enabled: source.boolean("zeebe.broker.experimental.features.enableBackup")?,
-            store: BackupStoreConfig::from_source(source)?,
+            enabled,
+            store,
+            bases_take_api_ids: is_asked_for && level_max.is_some_and(|it| it < BASE_IDS_LEVEL),
             append_only: source.boolean("zeebe.broker.data.backup.appendOnly")?,
             allow_unencrypted: source
                 .boolean("zeebe.broker.data.backup.encryption.allowUnencrypted")?,
@@ -83,7 +107,7 @@ impl BackupConfig {
             },
             upload_from: upload_from(source)?,
             on_empty_start: on_empty_start(source)?,
-            continuous: ContinuousConfig::from_source(source)?,
+            continuous,
             keeper: KeeperConfig::from_source(source)?,
             validate_config: source.boolean("zeebe.restore.validateConfig")?,
         })
@@ -92,11 +116,7 @@ impl BackupConfig {
 
 fn on_empty_start(source: &Source) -> Result<OnEmptyStart, ConfigError> {
     let key = "zeebe.broker.data.backup.onEmptyStart";
-    // The image's default. The key's own variable would override the user's files.
-    let value = match source.variable("SKEP_DEFAULT_ON_EMPTY_START") {
-        Some(default) => source.given(key)?.unwrap_or_else(|| default.to_owned()),
-        None => source.text(key)?,
-    };
+    let value = source.text(key)?;
     match value.trim().to_ascii_lowercase().as_str() {
         "report" => Ok(OnEmptyStart::Report),
         "wait" => Ok(OnEmptyStart::Wait),

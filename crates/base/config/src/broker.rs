@@ -150,6 +150,7 @@ impl BrokerConfig {
     pub fn from_source(source: &Source) -> Result<BrokerConfig, ConfigError> {
         let source = &source.of_program("broker")?;
         source.check_protection()?;
+        source.check_near_misses()?;
         let (cluster, node_id) = ClusterConfig::from_source(source)?;
         let directory: PathBuf = source.text("zeebe.broker.data.directory")?.into();
         let index = IndexConfig::from_source(source, &directory)?;

@@ -187,7 +187,7 @@ fn elections(source: &Source) -> Result<ElectionConfig, ConfigError> {
 }
 
 /// Level 1 cannot be held: no data records the difference between levels 1 and 2.
-fn max_feature_level(source: &Source) -> Result<Option<u32>, ConfigError> {
+pub(crate) fn max_feature_level(source: &Source) -> Result<Option<u32>, ConfigError> {
     let key = "zeebe.broker.cluster.maxFeatureLevel";
     Ok(match source.given(key)? {
         Some(_) => Some(source.number(key, 2, u32::MAX.into())? as u32),

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::source::Origin;
 use crate::{ConfigError, Source, standby};
 
 /// Settings of the continuous backup.
@@ -45,7 +46,7 @@ impl ContinuousConfig {
         };
         let key = "zeebe.broker.data.backup.continuous";
         let (is_on, is_standby) = (source.boolean(key)?, source.boolean(standby::ENABLED)?);
-        if is_standby && !is_on && source.is_chosen(key)? {
+        if is_standby && !is_on && source.origin(key) == Origin::Environment {
             let expected = "true or unset with zeebe.broker.standby.enabled, because a promoted standby continues the log archive";
             return Err(source.wrong(key, &source.text(key)?, expected));
         }

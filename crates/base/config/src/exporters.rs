@@ -254,6 +254,22 @@ fn move_arguments(
     Ok(())
 }
 
+fn is_replaced(id: &str, class: Option<&str>, values: &ExporterValues) -> bool {
+    // Camunda configures these two ids itself, so users set only their arguments.
+    let is_implied = ["camundaexporter", "rdbms"].contains(&id) && !values.contains_key("args.url");
+    class.map_or(is_implied, |class| REPLACED_BY_INDEX.contains(&class))
+}
+
+/// Whether a squashed name is an argument of an exporter that the index replaces.
+pub(crate) fn is_of_replaced_exporter(source: &Source, name: &str) -> bool {
+    let all = EXPORTERS.iter().flat_map(|prefix| source.exporters(prefix));
+    all.flatten().any(|(id, values)| {
+        let is_own = |prefix: &&str| name.starts_with(&squashed(&format!("{prefix}{id}args")));
+        let class = values.get("classname").map(|class| class.trim());
+        EXPORTERS.iter().any(is_own) && is_replaced(&id, class, &values)
+    })
+}
+
 fn read_one(
     section: &str,
     id: &str,
@@ -262,9 +278,7 @@ fn read_one(
 ) -> Result<Option<ExporterConfig>, ConfigError> {
     let class = values.remove("classname");
     let class = class.as_deref().map(str::trim);
-    // Camunda configures these two ids itself, so users set only their arguments.
-    let is_implied = ["camundaexporter", "rdbms"].contains(&id) && !values.contains_key("args.url");
-    if class.map_or(is_implied, |class| REPLACED_BY_INDEX.contains(&class)) {
+    if is_replaced(id, class, &values) {
         notices.push(format!("the exporter '{id}' is ignored: {INDEX_NOTICE}"));
         return Ok(None);
     }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use crate::history_age::history_age;
 use crate::{ConfigError, Source, units};
 
 /// Settings of the index.
@@ -51,12 +52,10 @@ impl IndexConfig {
             return Ok(None);
         }
         let directory = source.optional_text(&key("directory"))?;
-        let bytes_key = key("retention.maximumSize");
-        let bytes = source.optional_text(&bytes_key)?;
         Ok(Some(IndexConfig {
             directory: directory.map_or_else(|| data.join("index"), PathBuf::from),
-            age: source.duration(&key("retention.minimumAge"))?,
-            bytes: bytes.map(|_| source.bytes(&bytes_key)).transpose()?,
+            age: history_age(source)?,
+            bytes: maximum_size(source, &key("retention.maximumSize"))?,
             rules: rules(source, &key("retention.rules"))?,
             hidden_variables: elements(source, &key("hiddenVariables"))?,
             backup: source.boolean(&key("backup"))?,
@@ -74,15 +73,18 @@ fn elements(source: &Source, key: &str) -> Result<Vec<String>, ConfigError> {
 fn rules(source: &Source, key: &str) -> Result<Vec<RetentionRule>, ConfigError> {
     let all = elements(source, key)?;
     let rule = |text: &String| {
-        let expected = "rules such as order=1h, order:withoutIncident=10m or *:withoutIncident=1d, separated by commas";
-        rule(text).ok_or_else(|| source.wrong(key, text, expected))
+        let expected = format!(
+            "rules such as order=1h or *:withoutIncident=1d, separated by commas, each with {}",
+            units::PERIOD
+        );
+        rule(text).ok_or_else(|| source.wrong(key, text, &expected))
     };
     all.iter().map(rule).collect()
 }
 
 fn rule(text: &str) -> Option<RetentionRule> {
     let (process, age) = text.split_once('=')?;
-    let age = units::duration(age)?;
+    let age = units::period(age)?;
     let process = process.trim();
     let (process, only_without_incident) = match process.strip_suffix(WITHOUT_INCIDENT) {
         Some(process) => (process.trim(), true),
@@ -98,29 +100,16 @@ fn rule(text: &str) -> Option<RetentionRule> {
     })
 }
 
-/// Warns of retention settings whose unit is probably not meant, since a deletion cannot be undone.
-pub(crate) fn notices(source: &Source) -> Vec<String> {
-    let key = |name: &str| format!("{KEYS}.retention.{name}");
-    let ages = elements(source, &key("minimumAge")).into_iter().flatten();
-    let rules = elements(source, &key("rules")).into_iter().flatten();
-    let ages = ages.chain(rules.filter_map(|it| Some(it.split_once('=')?.1.trim().to_owned())));
-    let mut notices = Vec::from_iter(ages.filter_map(|age| {
-        let is_count = |text: &str| text.parse::<u64>().is_ok_and(|it| it > 0);
-        let unit = match age.strip_suffix('M') {
-            Some(count) => is_count(count).then_some("minutes"),
-            None => is_count(&age).then_some("milliseconds"),
-        }?;
-        Some(format!(
-            "the retention period '{age}' in {KEYS}.retention is read as {unit}, after which history is deleted; write days as 30d"
-        ))
-    }));
-    let size = key("maximumSize");
-    if let Ok(bytes @ ..1_000_000) = source.bytes(&size) {
-        notices.push(format!(
-            "{size} is {bytes} bytes, so no history is kept; write it as 50GB, or leave it out to use the free disk space"
-        ));
+fn maximum_size(source: &Source, key: &str) -> Result<Option<u64>, ConfigError> {
+    let Some(text) = source.optional_text(key)? else {
+        return Ok(None);
+    };
+    // So few bytes would keep no history: the unit was forgotten, or 0 was meant as no limit.
+    if source.bytes(key)? == 0 || units::integer::<u64>(&text).is_some_and(|it| it < 1_000_000) {
+        let expected = "a size with a unit, such as 50GB, or left out to use the free disk space";
+        return Err(source.wrong(key, &text, expected));
     }
-    notices
+    source.bytes(key).map(Some)
 }
 
 /// Refuses exporters that replicate the index, which is disabled.

@@ -15,8 +15,6 @@ pub struct KeeperConfig {
     pub cleanup_schedule: Option<Recurrence>,
     /// Within which time all stored backups are read back.
     pub verify_within: Option<Duration>,
-    /// Whether automatic base backups avoid the ids that users choose. `skep dev` sets it.
-    pub spares_ids: bool,
 }
 
 /// When something is done again and again.
@@ -28,7 +26,7 @@ pub enum Recurrence {
     Cron(String),
 }
 
-/// The rules for the backups to keep. One that any rule keeps stays; without a rule, all stay.
+/// The rules for the backups to keep. One that any rule keeps stays.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BackupRetention {
     /// Those of this time until now.
@@ -45,10 +43,15 @@ pub struct BackupRetention {
     pub monthly: u32,
     /// Whether backups that an operator has taken are deleted too.
     pub manual: bool,
+    /// Whether nobody has chosen a rule, so that the default window applies, to base backups only.
+    pub is_default: bool,
 }
 
 /// The shortest interval: more often than each second, a clock tells nothing new.
 const INTERVAL_MIN: Duration = Duration::from_secs(1);
+
+/// How long restore points are kept without a rule.
+const DEFAULT_WINDOW: Duration = Duration::from_secs(30 * 86_400);
 
 /// More backups than this are too many to list, so no rule needs to keep more.
 const COUNT_MAX: u64 = 100_000;
@@ -57,24 +60,51 @@ impl KeeperConfig {
     /// Reads and checks the settings.
     pub(crate) fn from_source(source: &Source) -> Result<KeeperConfig, ConfigError> {
         let key = |name: &str| format!("zeebe.broker.data.backup.{name}");
+        Ok(KeeperConfig {
+            schedule: recurrence(source, &key("schedule"))?,
+            retention: BackupRetention::from_source(source)?,
+            cleanup_schedule: recurrence(source, &key("retention.cleanupSchedule"))?,
+            verify_within: duration(source, &key("verifyWithin"))?,
+        })
+    }
+}
+
+impl BackupRetention {
+    fn from_source(source: &Source) -> Result<BackupRetention, ConfigError> {
+        let key = |name: &str| format!("zeebe.broker.data.backup.retention.{name}");
         let count = |name: &str| -> Result<u32, ConfigError> {
             let count = source.number(&key(name), 0, COUNT_MAX)?;
             Ok(u32::try_from(count).unwrap_or(u32::MAX))
         };
-        Ok(KeeperConfig {
-            schedule: recurrence(source, &key("schedule"))?,
-            retention: BackupRetention {
-                window: duration(source, &key("retention.window"))?,
-                count: count("retention.count")?,
-                hourly: count("retention.hourly")?,
-                daily: count("retention.daily")?,
-                weekly: count("retention.weekly")?,
-                monthly: count("retention.monthly")?,
-                manual: source.boolean(&key("retention.manual"))?,
-            },
-            cleanup_schedule: recurrence(source, &key("retention.cleanupSchedule"))?,
-            verify_within: duration(source, &key("verifyWithin"))?,
-            spares_ids: false,
+        let window = wanted(source, &key("window"))?.map(|text| {
+            let period = units::period(&text).filter(|time| *time >= INTERVAL_MIN);
+            let expected = format!("{}, of at least a second, or none", units::PERIOD);
+            period.ok_or_else(|| source.wrong(&key("window"), &text, &expected))
+        });
+        let chosen = BackupRetention {
+            window: window.transpose()?,
+            count: count("count")?,
+            hourly: count("hourly")?,
+            daily: count("daily")?,
+            weekly: count("weekly")?,
+            monthly: count("monthly")?,
+            ..BackupRetention::default()
+        };
+        let manual = source.boolean(&key("manual"))?;
+        if chosen != BackupRetention::default() || source.given(&key("window"))?.is_some() {
+            return Ok(BackupRetention { manual, ..chosen });
+        }
+        if manual {
+            let expected = format!(
+                "false without a rule such as {}, because the default retention deletes only base backups",
+                key("window")
+            );
+            return Err(source.wrong(&key("manual"), "true", &expected));
+        }
+        Ok(BackupRetention {
+            window: Some(DEFAULT_WINDOW),
+            is_default: true,
+            ..chosen
         })
     }
 }
@@ -93,7 +123,14 @@ fn recurrence(source: &Source, key: &str) -> Result<Option<Recurrence>, ConfigEr
     if text.starts_with('@') || text.contains(char::is_whitespace) {
         return Ok(Some(Recurrence::Cron(text)));
     }
-    let interval = units::duration(&text).filter(|interval| *interval >= INTERVAL_MIN);
+    // With a rule that counts backups, 1M as a minute would displace those of each month.
+    let is_ambiguous = text.ends_with('M') || units::integer::<u64>(&text).is_some();
+    let interval = if is_ambiguous {
+        units::period(&text)
+    } else {
+        units::duration(&text)
+    };
+    let interval = interval.filter(|interval| *interval >= INTERVAL_MIN);
     let expected = "an interval of at least a second such as PT1H, a cron expression of six fields such as '0 0 3 * * *' (second, minute, hour, day of month, month, day of week), or none";
     match interval {
         Some(interval) => Ok(Some(Recurrence::Every(interval))),

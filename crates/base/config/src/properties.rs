@@ -367,7 +367,7 @@ const AFTER_BACKUPS: &[Property] = &[
     key(
         "zeebe.broker.index.retention.minimumAge",
         "30d",
-        "How long ended process instances can be found.",
+        "How long ended process instances can be found, such as 365d or 30min; none for no limit. Camunda's retention settings are read too.",
     ),
     key(
         "zeebe.broker.index.retention.maximumSize",

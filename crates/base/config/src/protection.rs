@@ -22,6 +22,7 @@ const TENANTS: &str = "Tenants are enforced with camunda.security.multiTenancy.c
 const PLUGINS: &str = "Skep runs no Java interceptors or filters; authentication is configured with camunda.security.authentication.method";
 const BACKUPS: &str =
     "Backups are encrypted with zeebe.broker.data.backup.encryption.key, .keyFile or .keyCommand";
+const RETENTION: &str = "Backups are kept by zeebe.broker.data.backup.retention.window, .count, .hourly, .daily, .weekly and .monthly";
 const EXPORTERS: &str =
     "An exporter is configured with camunda.data.exporters.<id>.className and .args";
 
@@ -66,6 +67,9 @@ const NAMESPACES: &[(&str, &str)] = &[
     ("camunda.api.grpc.interceptors", PLUGINS),
     ("camunda.api.rest.filters", PLUGINS),
     ("zeebe.broker.index.hiddenVariables", "Variables are hidden with zeebe.broker.index.hiddenVariables"),
+    ("zeebe.broker.index.retention", "History is kept by zeebe.broker.index.retention.minimumAge, .maximumSize and .rules"),
+    ("zeebe.broker.data.backup.retention", RETENTION),
+    ("camunda.data.primaryStorage.backup.retention", RETENTION),
     ("zeebe.broker.exporters", EXPORTERS),
     ("camunda.data.exporters", EXPORTERS),
 ];
@@ -101,7 +105,9 @@ const ID_PATTERNS: [&str; 2] = ["^[a-zA-Z0-9_@.+-]+$", "^[a-zA-Z0-9_~@.+-]+$"];
 
 /// Groups of keys of which any one switches a protection on. An empty value, as a missing secret
 /// leaves it, would switch it off without a word.
-const SWITCHES: [&[&str]; 7] = [
+const SWITCHES: [&[&str]; 9] = [
+    &["zeebe.broker.index.retention.minimumAge"],
+    &["zeebe.broker.data.backup.retention.window"],
     &[AUTHORIZATIONS],
     &[TENANT_CHECKS],
     &[REQUIRED_CLAIMS],

@@ -406,6 +406,11 @@ impl Source {
         )
     }
 
+    /// A duration that decides a deletion.
+    pub fn period(&self, key: &str) -> Result<Duration, ConfigError> {
+        self.parse(key, units::PERIOD, units::period)
+    }
+
     /// A size in bytes.
     pub fn bytes(&self, key: &str) -> Result<u64, ConfigError> {
         self.parse(key, "a size such as 4MB or 512KB", units::bytes)

@@ -57,7 +57,7 @@ impl StandbyConfig {
                 "{key} needs the backup store that both sites share: set zeebe.broker.data.backup.store, and leave zeebe.broker.experimental.features.enableBackup on"
             ))),
             Some((key, _)) if !archives => Err(ConfigError::Incomplete(format!(
-                "{key} needs the continuous backup: set {ENABLED}=true on a standby, or zeebe.broker.data.backup.continuous=true on a primary"
+                "{key} needs the continuous backup: remove zeebe.broker.data.backup.continuous=false"
             ))),
             _ => Ok(standby),
         }

@@ -40,6 +40,20 @@ pub fn duration(text: &str) -> Option<Duration> {
     number.checked_mul(millis).map(Duration::from_millis)
 }
 
+/// What [`period`] accepts, for messages.
+pub const PERIOD: &str = "a period with an unambiguous unit, such as 180d, 12h, 30min or PT30M (m and M could mean minutes or months)";
+
+/// A duration that decides a deletion: it needs a unit, and minutes are `30min` or `PT30M`.
+pub fn period(text: &str) -> Option<Duration> {
+    let text = text.trim().to_ascii_lowercase();
+    if let Some(minutes) = text.strip_suffix("min") {
+        return duration(&format!("{minutes}m"));
+    }
+    let is_ambiguous = integer::<u64>(&text).is_some_and(|number| number > 0)
+        || text.ends_with('m') && !text.starts_with('p');
+    duration(&text).filter(|_| !is_ambiguous)
+}
+
 fn iso_duration(rest: &str) -> Option<Duration> {
     let (days, time) = rest
         .split_once('T')
@@ -132,6 +146,22 @@ mod tests {
             "PT1S2",
         ] {
             assert_eq!(duration(text).filter(|_| text != "15"), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_period_needs_an_unambiguous_unit() {
+        for (text, seconds) in [
+            ("0", 0),
+            ("2s", 2),
+            ("6min", 360),
+            ("PT6M", 360),
+            ("1D", 86_400),
+        ] {
+            assert_eq!(period(text), Some(Duration::from_secs(seconds)), "{text}");
+        }
+        for text in ["365", "1_000", "6M", "6m", "6 M", "P6M", "1y", "min", ""] {
+            assert_eq!(period(text), None, "{text}");
         }
     }
 

@@ -233,7 +233,7 @@ impl BatchHeader {
             sequence: Sequence(reader.varint("batch sequence")?),
             time: reader.i64("batch time")?,
             first_position: Position(reader.i64("batch position")?),
-            checkpoint: CheckpointId(reader.i64("batch checkpoint")?),
+            checkpoint: CheckpointId::decode(reader)?,
         })
     }
 }
@@ -353,7 +353,7 @@ mod tests {
                 sequence: Sequence(9),
                 time: 1_700_000_000_000,
                 first_position: Position(17),
-                checkpoint: CheckpointId(5),
+                checkpoint: CheckpointId::new(5),
             },
             records: vec![Record {
                 record_type: RecordType::Event,
@@ -370,6 +370,7 @@ mod tests {
                     checkpoint_position: 17,
                     failure_reason: String::new(),
                     generation: 0,
+                    base: 0,
                 }
                 .into(),
             }],

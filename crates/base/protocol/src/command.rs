@@ -214,7 +214,7 @@ impl Envelope {
             put_bytes(&mut out, &prost::Message::encode_to_vec(channel));
         }
         put_varint(&mut out, u64::from(self.source.0));
-        put_i64(&mut out, self.checkpoint_id.0);
+        self.checkpoint_id.encode(&mut out);
         match &self.body {
             EnvelopeBody::Command { number, command } => {
                 out.push(0);
@@ -254,7 +254,7 @@ impl Envelope {
         };
         let source = u32::try_from(reader.varint("source partition")?)
             .map_err(|_| DecodeError::invalid("source partition", "it exceeds 32 bits"))?;
-        let checkpoint_id = CheckpointId(reader.i64("checkpoint id")?);
+        let checkpoint_id = CheckpointId::decode(reader)?;
         let kind = reader.u8("envelope kind")?;
         let number = reader.varint("envelope number")?;
         let body = match kind {
@@ -326,7 +326,7 @@ mod tests {
         ]
         .map(|body| Envelope {
             source: PartitionId(2),
-            checkpoint_id: CheckpointId(-1),
+            checkpoint_id: CheckpointId::new(-1),
             generation: 0,
             body,
             cut: CutId::NONE,

@@ -119,6 +119,9 @@ features! {
     HistorySegments = V5,
     /// Deletions of history that include called instances and messages.
     CascadingDeletion = V5,
+
+    /// Base backups with ids of their own.
+    BaseBackups = V6,
 }
 
 impl FeatureLevel {

@@ -48,10 +48,6 @@ id! {
     Index(u64)
 }
 id! {
-    /// Id of a checkpoint and of its backup; [`CheckpointId::NONE`] before the first.
-    CheckpointId(i64)
-}
-id! {
     /// Id of a cut, at which the logs of all partitions fit together: a time in epoch milliseconds
     /// by the wall clock of whoever made it. It only grows within a partition. [`CutId::NONE`]
     /// before the first.
@@ -124,11 +120,6 @@ impl Position {
 impl OperationReference {
     /// No reference; `-1` in every format.
     pub const NONE: OperationReference = OperationReference(-1);
-}
-
-impl CheckpointId {
-    /// No checkpoint has been created yet.
-    pub const NONE: CheckpointId = CheckpointId(-1);
 }
 
 impl CutId {

@@ -14,6 +14,7 @@ pub mod access;
 mod actor;
 mod batch;
 mod batch_records;
+mod checkpoint_id;
 mod command;
 mod cut;
 mod error;
@@ -45,6 +46,7 @@ pub mod with_names;
 pub use actor::{Actor, ActorKind};
 pub use batch::{Batch, BatchChanges, BatchEncoder, BatchHeader, EpochEntry, LogEntry, WriteOp};
 pub use batch_records::BatchRecords;
+pub use checkpoint_id::CheckpointId;
 pub use command::{
     ChannelState, Command, Envelope, EnvelopeBody, RequestId, Response, ResponseResult,
 };
@@ -56,8 +58,7 @@ pub use fence::{FENCE_KEY, Fence};
 pub use growth::{GROWTH_KEY, Growth};
 pub use hierarchy::{Hierarchy, HierarchyDetails, PathEntry};
 pub use ids::{
-    CheckpointId, CutId, Epoch, Index, Key, NodeId, OperationReference, PartitionId, Position,
-    Sequence,
+    CutId, Epoch, Index, Key, NodeId, OperationReference, PartitionId, Position, Sequence,
 };
 pub use intent::*;
 pub use name::Name;

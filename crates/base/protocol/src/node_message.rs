@@ -460,7 +460,7 @@ impl NodeRequest {
             ..
         } = self
         {
-            put_i64(&mut out, checkpoint.0);
+            checkpoint.encode(&mut out);
             out.push(*step as u8);
             put_generation(&mut out, *generation);
         }
@@ -480,7 +480,7 @@ impl NodeRequest {
             3 => NodeRequest::Rebalance(partition(reader)?),
             4 => NodeRequest::Backup {
                 partition: partition(reader)?,
-                checkpoint: CheckpointId(reader.i64("checkpoint id")?),
+                checkpoint: CheckpointId::decode(reader)?,
                 step: BackupStep::decode(reader.u8("backup step")?)?,
                 generation: generation(reader)?,
             },
@@ -524,7 +524,7 @@ impl NodeAnswer {
             }
             NodeAnswer::LatestCheckpoint(id, generation) => {
                 let mut out = begin(2);
-                put_i64(&mut out, id.0);
+                id.encode(&mut out);
                 put_generation(&mut out, *generation);
                 out
             }
@@ -532,7 +532,7 @@ impl NodeAnswer {
                 let mut out = begin(3);
                 put_varint(&mut out, backups.len() as u64);
                 for backup in backups {
-                    put_i64(&mut out, backup.id.0);
+                    backup.id.encode(&mut out);
                     put_i64(&mut out, backup.created_at);
                     put_i64(&mut out, backup.position.0);
                     out.push(u8::from(backup.failure.is_some()));
@@ -583,10 +583,7 @@ impl NodeAnswer {
         let answer = match head(reader)? {
             0 => NodeAnswer::Event(command(reader)?),
             1 => NodeAnswer::Rejection(rejection(reader)?),
-            2 => NodeAnswer::LatestCheckpoint(
-                CheckpointId(reader.i64("checkpoint id")?),
-                generation(reader)?,
-            ),
+            2 => NodeAnswer::LatestCheckpoint(CheckpointId::decode(reader)?, generation(reader)?),
             3 => {
                 let backups = (0..reader.varint("backups")?)
                     .map(|_| UnfinishedBackup::decode(reader))
@@ -659,7 +656,7 @@ impl NodeRefusal {
 
 impl UnfinishedBackup {
     fn decode(reader: &mut Reader<'_>) -> Result<UnfinishedBackup, DecodeError> {
-        let id = CheckpointId(reader.i64("backup id")?);
+        let id = CheckpointId::decode(reader)?;
         let created_at = reader.i64("backup time")?;
         let position = Position(reader.i64("backup position")?);
         let failed = reader.u8("backup failure")? != 0;

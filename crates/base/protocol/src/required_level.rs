@@ -85,6 +85,7 @@ fn level_of_fields(value: &RecordValue) -> FeatureLevel {
         {
             Feature::WaitManagement.level()
         }
+        RecordValue::Checkpoint(checkpoint) if checkpoint.base > 0 => Feature::BaseBackups.level(),
         RecordValue::Checkpoint(checkpoint) if checkpoint.generation > 0 => FeatureLevel::V3,
         RecordValue::BatchOperationCreation(creation)
             if !creation.tenant_ids.is_empty() || !creation.permitted_ids.is_empty() =>

@@ -49,7 +49,7 @@ use crate::cluster::Joining;
 use crate::in_place::{self};
 use crate::management::ManagedNode;
 use crate::management::instances::Restorations;
-use crate::management::recovery::archive_the_rest;
+use crate::management::recovery::{FinalArchiving, archive_the_rest};
 use crate::management::service::AdminService;
 use crate::management::site::PrimarySite;
 use crate::metrics::Metrics;
@@ -225,12 +225,12 @@ impl Broker {
 
     /// Stops in order: the clients are disconnected, the log archive is drained, leaderships are
     /// transferred to other brokers, then the partitions stop after flushing, and finally the log.
-    pub async fn stop(self) {
+    pub async fn stop(self) -> FinalArchiving {
         // What is written now need not give way to anybody.
         drop(self.governed);
         announce(&self.node.router);
         stop_servers(&self.apis.stop, self.apis.servers).await;
-        archive_the_rest(&self.node).await;
+        let archiving = archive_the_rest(&self.node).await;
         stop_servers(&self.stop, self.servers).await;
         self.local.hand_over().await;
         let replicas = self.supervisor.stop().await;
@@ -263,6 +263,7 @@ impl Broker {
             store.owned.leave_session(is_ending).await;
         }
         info!("the broker has stopped");
+        archiving
     }
 }
 

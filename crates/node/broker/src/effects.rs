@@ -116,7 +116,7 @@ impl Effects for NodeEffects {
         };
         partition
             .checkpoint_id
-            .store(backup.checkpoint_id.0, Ordering::Relaxed);
+            .store(backup.checkpoint_id.number, Ordering::Relaxed);
         partition
             .checkpoint_position
             .store(backup.position.0, Ordering::Relaxed);

@@ -46,6 +46,7 @@ pub use broker::{Broker, Listening};
 pub use environment::Environment;
 pub use error::BrokerError;
 pub use gateway::Gateway;
+pub use management::recovery::FinalArchiving;
 pub use node::{Node, NodeExit, SettledData};
 pub use rehearsal::{NoLoggers, RehearsalError, rehearse};
 pub use skep_consumers::StartError;

@@ -41,8 +41,8 @@ use skep_management::{Health, Node};
 use skep_ownership::State;
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
 use skep_protocol::{
-    CheckpointId, CheckpointIntent, Command, FeatureLevel, Intent, Key, PartitionId, Position,
-    RecordValue, values,
+    CheckpointId, CheckpointIntent, Command, FeatureLevel, Intent, Key, PartitionId, RecordValue,
+    values,
 };
 use skep_recovery::drill;
 use skep_recovery::in_place::InPlace;
@@ -164,10 +164,8 @@ impl ManagedNode {
         generation: u64,
     ) -> Result<CheckpointAnswer, RequestError> {
         let value = values::Checkpoint {
-            checkpoint_id: id.0,
-            checkpoint_position: Position::NONE.0,
-            failure_reason: String::new(),
             generation,
+            ..values::Checkpoint::of(id)
         };
         let command = Command::new(Key::NONE, intent, value);
         let execute = || self.router.execute(PartitionId(partition), &command);
@@ -187,7 +185,7 @@ impl ManagedNode {
             {
                 NodeAnswer::LatestCheckpoint(id, generation) => Ok(LatestCheckpoint {
                     generation,
-                    id: u64::try_from(id.0).ok(),
+                    id: BackupId::of_checkpoint(id),
                 }),
                 answer => Err(router::unanswered_question(id, answer)),
             }
@@ -243,7 +241,7 @@ impl ManagedNode {
             }
         };
         let known = known.into_iter().map(|backup| KnownBackup {
-            id: BackupId(backup.id.0.max(0) as u64),
+            id: backup.id.into(),
             created_at_ms: backup.created_at.max(0) as u64,
             position: backup.position.0.max(0) as u64,
             failure: backup.failure,
@@ -259,7 +257,7 @@ fn answer(event: &Command) -> CheckpointAnswer {
     let created = event.intent == Intent::Checkpoint(CheckpointIntent::Created);
     CheckpointAnswer {
         created,
-        latest: value.checkpoint_id.max(0) as u64,
+        latest: value.id().into(),
     }
 }
 
@@ -310,7 +308,7 @@ impl BackupNode for ManagedNode {
         id: BackupId,
         generation: u64,
     ) -> BoxFuture<'_, Result<CheckpointAnswer, RequestError>> {
-        let id = CheckpointId(id.0 as i64);
+        let id = CheckpointId::from(id);
         Box::pin(self.checkpoint(partition, CheckpointIntent::Create, id, generation))
     }
 
@@ -350,7 +348,7 @@ impl BackupNode for ManagedNode {
             }
             let records = list_scheduled(store, &retry).await;
             let mut records = records.map_err(|error| failed(&error))?;
-            records.retain(|record| record.backup_id > id);
+            records.retain(|record| record.backup_id > id && !record.backup_id.is_base());
             let forgotten = forget_scheduled(store, &records, &retry).await;
             forgotten.map_err(|error| failed(&error))
         })

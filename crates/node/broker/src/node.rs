@@ -6,6 +6,7 @@ use skep_data_dir::starting_layout;
 use skep_recovery::standby::{Role, settle as settle_role};
 use tracing::info;
 
+use crate::FinalArchiving;
 use crate::in_place::startup::settle as settle_data;
 use crate::standby::checks::check_primary;
 use crate::{Broker, BrokerError, Environment, Listening, StandbyBroker};
@@ -108,10 +109,13 @@ impl Node {
     }
 
     /// Stops in order.
-    pub async fn stop(self) {
+    pub async fn stop(self) -> FinalArchiving {
         match self {
             Node::Primary(broker) => broker.stop().await,
-            Node::Standby(broker) => broker.stop().await,
+            Node::Standby(broker) => {
+                broker.stop().await;
+                FinalArchiving::Complete
+            }
         }
     }
 }

@@ -21,9 +21,7 @@ use skep_dispatch::Brokers as _;
 use skep_partition::{Event, FrozenBackup, Inbox};
 use skep_protocol::node_message::{BackupStep, NodeAnswer, NodeRequest};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
-use skep_protocol::{
-    CheckpointId, CheckpointIntent, Command, Key, NodeId, PartitionId, Position, values,
-};
+use skep_protocol::{CheckpointId, CheckpointIntent, Command, Key, NodeId, PartitionId, values};
 use skep_state::FlushTicket;
 use skep_system::clock::now_ms;
 use tokio::time::{sleep, timeout};
@@ -171,7 +169,7 @@ impl Upload {
         if let Err(failure) = &result {
             warn!(
                 partition,
-                backup = self.backup.checkpoint_id.0,
+                backup = %self.backup.checkpoint_id,
                 failure,
                 "the backup failed"
             );
@@ -186,10 +184,8 @@ impl Upload {
         // The upload reports an error.
         let count = self.parts.partition_count(&self.backup).unwrap_or(0);
         let value = values::Checkpoint {
-            checkpoint_id: self.backup.checkpoint_id.0,
-            checkpoint_position: Position::NONE.0,
-            failure_reason: String::new(),
             generation: self.backup.generation,
+            ..values::Checkpoint::of(self.backup.checkpoint_id)
         };
         let command = &Command::new(Key::NONE, CheckpointIntent::Create, value);
         let router = &Arc::clone(&self.router);
@@ -281,7 +277,7 @@ impl Replicas for Upload {
         self.settings.metrics.differs(self.backup.partition.0);
         error!(
             partition = self.backup.partition.0,
-            backup = self.backup.checkpoint_id.0,
+            backup = %self.backup.checkpoint_id,
             broker = node.0,
             "this replica's content differs from that of the others, which is a bug. Stop the broker, delete the partition's directory and start the broker again: it gets a snapshot from the others. Please report this"
         );

@@ -14,9 +14,7 @@ use skep_partition::{DryRun, Event, JobWaiters, Refusal};
 use skep_partition::{FlowControl, Receiver};
 use skep_protocol::node_message::{NodeAnswer, NodeRefusal, NodeRequest, UnfinishedBackup};
 use skep_protocol::preview::Preview;
-use skep_protocol::{
-    CheckpointId, Command, FeatureLevel, NodeId, PartitionId, Rejection, ResponseResult,
-};
+use skep_protocol::{Command, FeatureLevel, NodeId, PartitionId, Rejection, ResponseResult};
 use skep_query::{Answer, Question};
 use skep_raft::Rebalanced;
 use skep_state::StateError;
@@ -413,7 +411,7 @@ async fn known_backups(target: &Partition) -> NodeAnswer {
     let found = target.inspect(|replica| backups::all(&replica.state));
     looked(target, found.await, |all| {
         let unfinished = all.into_iter().map(|backup| UnfinishedBackup {
-            id: CheckpointId(backup.id.0),
+            id: backup.id,
             created_at: backup.created_at,
             position: backup.position,
             failure: match backup.status {

@@ -6,7 +6,7 @@ use std::io::{self, Write as _};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 
-use skep_broker::{Environment, Listening, Node, NodeExit, SettledData};
+use skep_broker::{Environment, FinalArchiving, Listening, Node, NodeExit, SettledData};
 use skep_config::{BrokerConfig, GatewayListenConfig, ManagementMode};
 use skep_data_dir::{DataDirState, inspect_data_dir};
 use skep_protocol::values::check;
@@ -104,7 +104,7 @@ pub async fn run(BrokerArguments { drill, config }: BrokerArguments) -> Result<(
         }),
         _ => None,
     };
-    run_configured(configuration, first, async {}).await
+    run_configured(configuration, first).await
 }
 
 /// Runs a broker with this configuration until it is stopped by a signal. Restores `first` if it is
@@ -112,7 +112,6 @@ pub async fn run(BrokerArguments { drill, config }: BrokerArguments) -> Result<(
 pub async fn run_configured(
     configuration: Configuration<BrokerConfig>,
     first: Option<First>,
-    before_stop: impl Future<Output = ()>,
 ) -> Result<(), Failure> {
     let (format, levels) = logging::begin();
     for warning in &configuration.warnings {
@@ -149,15 +148,9 @@ pub async fn run_configured(
         exit = node.run() => Some(exit),
     };
     let is_primary = matches!(node, Node::Primary(_));
-    let stop = async {
-        if is_primary && exit.is_none() {
-            before_stop.await;
-        }
-        node.stop().await;
-    };
-    let interruption = tokio::select! {
-        () = stop => None,
-        signal = interrupts.next() => Some(signal),
+    let (archiving, interruption) = tokio::select! {
+        archiving = node.stop() => (Some(archiving), None),
+        signal = interrupts.next() => (None, Some(signal)),
     };
     match (exit, interruption) {
         (Some(NodeExit::Unfit(reason)), _) => Err(Failure::new(Code::Start, reason)),
@@ -170,6 +163,10 @@ pub async fn run_configured(
             format!(
                 "received {signal} twice: stopped immediately. No acknowledged command is lost; the next start takes a little longer"
             ),
+        )),
+        (None, None) if archiving == Some(FinalArchiving::Failed) => Err(Failure::new(
+            Code::BackupFailed,
+            "the broker has stopped, but the backup store may lack acknowledged work; the reason is logged above. Keep the data directory",
         )),
         // The next start continues from the last durable state.
         _ => Ok(()),

@@ -243,7 +243,7 @@ Examples:
   skep dev --directory /srv/skep --host 0.0.0.0
   rm -r skep-data/data; skep dev --restore now
 
-It backs up continuously to its folder, and keeps seven days. Settings in the environment or in a
+It backs up continuously to its folder, and keeps 30 days. Settings in the environment or in a
 configuration file apply here, too.";
 
 const COMPLETIONS_HELP: &str = "\
@@ -466,7 +466,7 @@ mod tests {
         let line = ["skep", "restore"].iter().chain(arguments);
         match Cli::try_parse_from(line).ok()?.command {
             Command::Restore(arguments) => match arguments.offline.point.backup_id {
-                Some(BackupReference::Id(id)) => Some(id.0),
+                Some(BackupReference::Id(id)) => Some(id.number),
                 Some(BackupReference::Latest) => Some(0),
                 None => None,
             },

@@ -7,7 +7,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 
 use skep_broker::BrokerError;
-use skep_config::{BackupConfig, BackupStoreConfig, BrokerConfig};
+use skep_config::{BackupStoreConfig, BrokerConfig};
 use skep_data_dir::Hold;
 
 use crate::broker::First;
@@ -21,9 +21,6 @@ pub const FOLDER: &str = "skep-data";
 
 /// The backups within the folder.
 const BACKUPS: &str = "backups";
-
-/// How long every second can be restored.
-const RETENTION: &str = "P7D";
 
 /// The backups that `skep dev` has taken here, if there are any.
 pub fn backups_here() -> Option<PathBuf> {
@@ -89,17 +86,14 @@ pub async fn run(arguments: DevArguments) -> Result<(), Failure> {
     let store = configuration.read.backup.store.as_ref();
     let has_own_store = store.is_some_and(|store| is_at(store, &backups));
     if has_own_store {
-        let chosen = &configuration.read.backup;
-        presets.extend(continuous_presets(chosen));
-        let mut preset = configuration::of_developer(file, &presets)?;
-        let is_added = chosen.continuous.is_none() && preset.read.backup.continuous.is_some();
-        preset.read.backup.keeper.spares_ids = is_added && chosen.keeper.schedule.is_none();
-        match obstacle_to_archiving(&preset.read, &backups).filter(|_| is_added) {
-Some(reason) => configuration.warnings.push(format!(
-"there is no continuous backup, because {reason}. For point-in-time recovery, set ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS=true"
-)),
-None => configuration = preset,
-}
+        if configuration.read.controls_clock {
+            // The continuous backup would prevent purges.
+            presets.push(Preset::unless_chosen(
+                "zeebe.broker.data.backup.continuous",
+                "false",
+            ));
+            configuration = configuration::of_developer(file, &presets)?;
+        }
         // The broker requires an existing backup directory, because a missing one may be a volume
         // that is not mounted.
         std::fs::create_dir_all(&backups).map_err(|error| {
@@ -113,16 +107,9 @@ None => configuration = preset,
         timeline: arguments.timeline,
         only_if_empty: false,
     });
-    let config = configuration.read.clone();
-    // Without a base backup, the work of a broker that stops in its first second cannot be restored.
-    let before_stop = async {
-        if has_own_store && config.backup.continuous.is_some() && config.backup.enabled {
-            crate::backup::await_first_backup(&config).await;
-        }
-    };
     crate::logging::be_quiet();
     let ended = match require_ports(&mut configuration.read) {
-        Ok(()) => broker::run_configured(configuration, first, before_stop).await,
+        Ok(()) => broker::run_configured(configuration, first).await,
         Err(failure) => Err(failure),
     };
     ended.map_err(
@@ -134,41 +121,6 @@ None => configuration = preset,
             false => failure,
         },
     )
-}
-
-/// Why a continuous backup that the user has not asked for would break what they do.
-fn obstacle_to_archiving(config: &BrokerConfig, backups: &Path) -> Option<&'static str> {
-    if config.controls_clock {
-        return Some("it would prevent purges in test mode (zeebe.clock.controlled)");
-    }
-    let has = |folder| {
-        backups
-            .join(folder)
-            .read_dir()
-            .is_ok_and(|mut all| all.next().is_some())
-    };
-    (has("backups") && !has("scheduled") && !has("journal")).then_some(
-        "this folder has only your own backups, and a base backup would take your next id",
-    )
-}
-
-/// Only for the folder's own store: retention must not delete from one that others use.
-fn continuous_presets(config: &BackupConfig) -> Vec<Preset> {
-    let keeper = &config.keeper;
-    let has_policy = config.continuous.is_some()
-        || keeper.schedule.is_some()
-        || keeper.retention != Default::default();
-    let mut presets = vec![Preset::unless_chosen(
-        "zeebe.broker.data.backup.continuous",
-        "true",
-    )];
-    if !has_policy && !config.append_only {
-        presets.push(Preset::unless_chosen(
-            "zeebe.broker.data.backup.retention.window",
-            RETENTION,
-        ));
-    }
-    presets
 }
 
 fn port_presets([rest, gateway, management]: [u16; 3]) -> [Preset; 3] {
@@ -296,46 +248,4 @@ fn host_presets(arguments: &DevArguments) -> [Preset; 3] {
         Some(host) => Preset::always(key, host.to_string()),
         None => Preset::unless_chosen(key, "127.0.0.1"),
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Whether the backup is continuous, and the days of its retention window.
-    fn backup_with(chosen: &[(&'static str, &str)]) -> (bool, Option<u64>) {
-        let mut presets = storage_presets(FOLDER.as_ref());
-        presets.extend(
-            chosen
-                .iter()
-                .map(|(key, value)| Preset::always(key, *value)),
-        );
-        let read = |presets: &[Preset]| {
-            configuration::of_developer(Some("/dev/null".as_ref()), presets)
-                .unwrap()
-                .read
-                .backup
-        };
-        presets.extend(continuous_presets(&read(&presets)));
-        let backup = read(&presets);
-        let days = backup
-            .keeper
-            .retention
-            .window
-            .map(|window| window.as_secs() / 86_400);
-        (backup.continuous.is_some(), days)
-    }
-
-    #[test]
-    fn retention_is_preset_only_without_a_policy_of_the_user() {
-        assert_eq!(backup_with(&[]), (true, Some(7)));
-        for chosen in [
-            ("zeebe.broker.data.backup.schedule", "PT1H"),
-            ("zeebe.broker.data.backup.retention.count", "3"),
-            ("zeebe.broker.data.backup.continuous", "true"),
-        ] {
-            assert_eq!(backup_with(&[chosen]), (true, None));
-        }
-        assert!(!backup_with(&[("zeebe.broker.data.backup.continuous", "false")]).0);
-    }
 }

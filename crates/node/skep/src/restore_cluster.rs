@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use skep_admin::conditions::Condition;
 use skep_admin::members::ClusterStatus;
 use skep_admin::{
-    Backup, BackupState, BrokerProgress, PartStage, PreviousData, RecoveryStatus, ResolvedTarget,
-    RestoreCheck, RestoreProgress,
+    Backup, BackupId, BackupState, BrokerProgress, PartStage, PreviousData, RecoveryStatus,
+    ResolvedTarget, RestoreCheck, RestoreProgress,
 };
 use tokio::time::{Instant, sleep, timeout};
 
@@ -103,7 +103,7 @@ impl Cluster {
         self.switch(wanted, restore_identity).await
     }
 
-    async fn latest(&self, restore_identity: bool) -> Result<u64, Failure> {
+    async fn latest(&self, restore_identity: bool) -> Result<BackupId, Failure> {
         let mut wanted = json!({"backupId": "latest", "dryRun": true});
         if restore_identity {
             wanted["restoreIdentity"] = true.into();
@@ -114,7 +114,7 @@ impl Cluster {
             .call(Method::POST, RESTORE, Some(wanted))
             .await?;
         let body = read(&body);
-        if let Some(id) = body["backTo"]["backupId"].as_u64() {
+        if let Ok(id) = serde_json::from_value(body["backTo"]["backupId"].clone()) {
             return Ok(id);
         }
         let all: Vec<Backup> = self.call(Method::GET, "/actuator/backups", None).await?;

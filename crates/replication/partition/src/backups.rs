@@ -84,7 +84,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         if self.frozen.len() == FROZEN_VIEWS_MAX {
             let oldest = self.frozen.remove(0);
             warn!(
-                backup = oldest.checkpoint_id.0,
+                backup = %oldest.checkpoint_id,
                 "gave up the oldest of {FROZEN_VIEWS_MAX} frozen checkpoints for backup {checkpoint_id}"
             );
             self.effects.give_up_backup(oldest.checkpoint_id);
@@ -131,7 +131,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             }
             let id = entry.id;
             if self.frozen.iter().any(|backup| backup.checkpoint_id == id) {
-                info!(backup = id.0, "continuing the backup of the former leader");
+                info!(backup = %id, "continuing the backup of the former leader");
                 self.begin_upload(id);
             } else {
                 self.fail_backup(id, "The broker restarted or the leader changed during the backup, and the content of its checkpoint is gone. Take a new backup");
@@ -187,10 +187,8 @@ pub(crate) fn required_before(envelope: &Envelope, own: Checkpoint) -> Option<Co
         false => (CheckpointIntent::Create, envelope.checkpoint_id),
     };
     let value = values::Checkpoint {
-        checkpoint_id: id.0,
-        checkpoint_position: Position::NONE.0,
-        failure_reason: String::new(),
         generation: envelope.generation,
+        ..values::Checkpoint::of(id)
     };
     Some(Command::new(Key::NONE, intent, value))
 }
@@ -202,10 +200,8 @@ fn checkpoint_command(
     failure_reason: String,
 ) -> Command {
     let value = values::Checkpoint {
-        checkpoint_id: checkpoint_id.0,
-        checkpoint_position: Position::NONE.0,
         failure_reason,
-        ..Default::default()
+        ..values::Checkpoint::of(checkpoint_id)
     };
     Command::new(Key::NONE, intent, value)
 }

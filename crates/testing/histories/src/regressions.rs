@@ -11,7 +11,7 @@ use crate::operations::scaling::{Change, Disturbance};
 use crate::operations::standby::RoleChange;
 use crate::operations::volumes::Volume::*;
 use crate::platform::bucket::{Fault, Injection, Requests};
-use crate::scenarios::FIRST;
+use crate::scenarios::{BASE, FIRST};
 
 const BACK: Operation = RestoreInPlace(backup(FIRST));
 
@@ -27,7 +27,7 @@ const fn resize(brokers: u8, added_partitions: u8) -> Operation {
 
 const PLAIN: &[&[Operation]] = &[
     // An empty start reuses no key.
-    &[DeleteBackup(1), Replace([Empty; 3])],
+    &[DeleteBackup(BASE), Replace([Empty; 3])],
     // Retention keeps an older base of abandoned work.
     &[Backup, BACK, Backup, DeleteBackup(FIRST), Age { hours: 2 }],
     // Restore points can be named after a clock goes back.
@@ -75,12 +75,12 @@ const PLAIN: &[&[Operation]] = &[
     &[Substitutes],
     // A new disk joins with `standby.enabled` after the base of the last restore was deleted.
     &[
-        RestoreInPlace(backup(1)),
+        RestoreInPlace(backup(BASE)),
         AddStandby {
             brokers: 1,
             delay_ms: 3_000,
         },
-        DeleteBackup(1),
+        DeleteBackup(BASE),
         Replace([Late, Intact, Empty]),
     ],
     // The owner stays active without the last revision of the history.
@@ -101,7 +101,7 @@ const PLAIN: &[&[Operation]] = &[
     ],
     // A new disk joins a cluster that has grown since its restore.
     &[
-        RestoreInPlace(backup(1)),
+        RestoreInPlace(backup(BASE)),
         resize(3, 2),
         Replace([Intact, RestoredAgain, Intact]),
     ],
@@ -162,12 +162,12 @@ const PLAIN: &[&[Operation]] = &[
         },
         Upgrade,
         resize(3, 2),
-        RestoreInPlace(backup(1)),
+        RestoreInPlace(backup(BASE)),
         Scale(Change::ReplaceDead(2), Disturbance::None),
     ],
     // The same on an empty volume, after the restored cluster has grown and its peers were late.
     &[
-        RestoreInPlace(backup(1)),
+        RestoreInPlace(backup(BASE)),
         resize(3, 2),
         AddStandby {
             brokers: 1,

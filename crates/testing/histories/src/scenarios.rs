@@ -2,6 +2,8 @@
 
 use clap::ValueEnum;
 
+use skep_backup::BackupId;
+
 use crate::checks::promises::backup;
 use crate::operations::Operation::*;
 use crate::operations::copies::{self, Origin, Purpose};
@@ -14,7 +16,9 @@ use crate::platform::bucket::{Fault, Injection, Requests};
 use crate::settings::{Retention, Settings};
 
 /// The id of the operator's first backup.
-pub const FIRST: u64 = 100;
+pub const FIRST: BackupId = BackupId::new(100);
+/// The id of the first base backup.
+pub const BASE: BackupId = BackupId::new(0).next_base();
 const DELAYED_STANDBY: Operation = AddStandby {
     brokers: 1,
     delay_ms: 5_000,
@@ -144,7 +148,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
             Failover(0),
         ],
         Scenario::AbandonedWork => vec![Backup, back, Backup, Undo, Backup, Age { hours: 2 }],
-        Scenario::LostBase => vec![DeleteBackup(1), Outage],
+        Scenario::LostBase => vec![DeleteBackup(BASE), Outage],
         Scenario::ArchiveGap => vec![
             Configure(Settings {
                 continuous: false,
@@ -156,7 +160,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::Encryption => vec![encrypt(Some(1)), encrypt(None)],
         Scenario::DamagedIndex => vec![
             Backup,
-            DeleteBackup(1),
+            DeleteBackup(BASE),
             Damage {
                 object: Object::IndexChunk,
                 deletes: false,

@@ -86,6 +86,7 @@ impl Settings {
             ("DATA_LOGSEGMENTSIZE", when(true, "8MB")),
             ("DATA_DISK_FREESPACE_PROCESSING", when(true, "1MB")),
             ("DATA_BACKUP_STORE", when(true, "FILESYSTEM")),
+            ("DATA_BACKUP_ONEMPTYSTART", when(true, "report")),
             ("DATA_BACKUP_CONTINUOUS", Some(self.continuous.to_string())),
             (
                 "DATA_BACKUP_CONTINUOUSINTERVAL",
@@ -107,7 +108,7 @@ impl Settings {
             ("DATA_BACKUP_RETENTION_COUNT", Some(count.to_string())),
             (
                 "DATA_BACKUP_RETENTION_WINDOW",
-                when(hours > 0, &format!("PT{hours}H")),
+                when(hours > 0, &format!("PT{hours}H")).or_else(|| when(true, "none")),
             ),
             (
                 "DATA_BACKUP_RETENTION_MANUAL",

@@ -360,6 +360,8 @@ impl Node {
         let variables = vec![
             ("ZEEBE_BROKER_DATA_DIRECTORY", data.display().to_string()),
             (STORE, store),
+            // The measurements that include it switch it on.
+            ("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "false".to_owned()),
             ("ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH", backups),
             (
                 "ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT",

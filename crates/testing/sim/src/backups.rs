@@ -143,12 +143,12 @@ impl Backups {
 
     /// The latest id.
     pub const fn latest(&self) -> CheckpointId {
-        CheckpointId(self.latest)
+        CheckpointId::new(self.latest)
     }
 
     /// Continues with ids after this one.
     pub fn go_on_after(&mut self, latest: CheckpointId) {
-        self.latest = self.latest.max(latest.0);
+        self.latest = self.latest.max(latest.number);
     }
 
     /// Continues with the store of the former cluster, in which nothing has this timeline yet.
@@ -238,7 +238,7 @@ impl Backups {
 }
 
 fn backup_id(id: CheckpointId) -> BackupId {
-    BackupId(id.0 as u64)
+    BackupId::from(id)
 }
 
 #[derive(Default)]
@@ -325,15 +325,16 @@ impl World {
     /// Sends the command for the next backup to every partition.
     pub fn request_backup(&mut self) {
         self.backups.latest += 1;
-        let id = CheckpointId(self.backups.latest);
+        let id = CheckpointId::new(self.backups.latest);
         self.backups.asked_at.insert(id, self.now);
         self.note(|| format!("backup {id} is asked for"));
         for partition in 0..self.partitions.len() {
             let value = values::Checkpoint {
-                checkpoint_id: id.0,
+                checkpoint_id: id.number,
                 checkpoint_position: -1,
                 failure_reason: String::new(),
                 generation: 0,
+                base: 0,
             };
             // Partitions create their checkpoints at different times, with messages in flight in
             // between.

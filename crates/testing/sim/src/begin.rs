@@ -97,7 +97,7 @@ pub fn world_of_moment(from: &World, wanted: Wanted) -> Check<Option<World>> {
 /// What the store has to know of a cluster that was restored to a moment: the backup, and the cut
 /// behind it with its timeline.
 pub fn origin_of(moment: &Moment) -> (CheckpointId, CutId, Option<String>) {
-    let id = CheckpointId(moment.base.cluster.backup_id.0 as i64);
+    let id = CheckpointId::from(moment.base.cluster.backup_id);
     let cut = moment.cut.unwrap_or(CutId::NONE);
     let timeline = moment.timeline.clone().filter(|_| cut != CutId::NONE);
     (id, cut, timeline)
@@ -141,7 +141,7 @@ pub fn world_at(from: &World, moment: &cuts::Moment) -> Check<World> {
     let latest = moment.partitions.iter().map(|reached| reached.latest.id);
     let id = latest
         .max()
-        .map_or(CheckpointId(0), |id| id.max(CheckpointId(0)));
+        .map_or(CheckpointId::new(0), |id| id.max(CheckpointId::new(0)));
     let partitions = moment.partitions.iter().map(|reached| Begin {
         progress: Bookkeeping {
             sequence: 0,
@@ -170,7 +170,7 @@ fn new_world(
     let stores = partitions.into_iter().map(|begin| store_of(begin, at));
     let stores = stores.collect::<Check<Vec<_>>>()?;
     let mut settings = from.settings.clone();
-    settings.seed ^= id.0 as u64;
+    settings.seed ^= id.number as u64;
     let calm = weather == Weather::Any && settings.seed.is_multiple_of(2);
     let rates = if calm { Rates::CALM } else { settings.rates };
     if let Some(cluster) = settings.cluster.as_mut().filter(|_| calm) {

@@ -1,8 +1,7 @@
 // Backups and the recovery status, as the REST API reports them.
 
 import { isReadOnly, may } from "../../access/rights.ts";
-import { call, callForText, Problem } from "../../api/client.ts";
-import { plain, read } from "../../json.ts";
+import { call, Problem } from "../../api/client.ts";
 import { useLoaded } from "../../live.ts";
 
 export interface Part {
@@ -40,10 +39,11 @@ export interface Recovery {
 /** Milliseconds between checks on Home and Cluster. Each costs requests to the backup store. */
 const EVERY = 30_000;
 
-/** All backups, the newest first. This route has numeric ids, which can exceed 2^53. */
+/** All backups, base backups too, the newest first. */
 export async function listBackups(signal: AbortSignal): Promise<Backup[]> {
-  const all = plain(read(await callForText("/backups/runtime", signal))) as Backup[];
-  return all.map((backup) => ({ ...backup, backupId: String(backup.backupId) }));
+  type Listed = { backupId: string; backup: Omit<Backup, "backupId"> };
+  const all = await call<Listed[]>("GET", "/backups/all", { signal });
+  return all.map(({ backupId, backup }) => ({ ...backup, backupId }));
 }
 
 export function recoveryStatus(signal: AbortSignal): Promise<Recovery> {

@@ -137,7 +137,7 @@ const Backups: View = ({ place }) => {
       </ol>
       {isTaking && (
         <Take
-          last={BigInt(all[0]?.backupId ?? 0)}
+          last={BigInt(all.find((one) => /^\d+$/.test(one.backupId))?.backupId ?? 0)}
           close={() => setTaking(false)}
           done={backups.reload}
         />

@@ -10,9 +10,9 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde_json::{Value, from_value, json};
 use skep_admin::{
-    Admin, Backup, BrokerReport, DeleteBackup, GetBackup, GetBroker, GetClusterState, ListBackups,
-    Point, PreviewRestore, Reply, Request, RequestError, Response, RestorePreview, Selection,
-    TakeBackup,
+    Admin, Backup, BackupId, BrokerReport, DeleteBackup, GetBackup, GetBroker, GetClusterState,
+    ListBackups, Point, PreviewRestore, Reply, Request, RequestError, Response, RestorePreview,
+    Selection, TakeBackup,
 };
 use skep_dispatch::{BrokerInfo, Health, PartitionInfo, Role, Topology};
 use skep_gateway::{GatewayConfig, Operations};
@@ -108,8 +108,18 @@ async fn backups_are_taken_listed_and_deleted() {
         any(TakeBackup { id: 13 }, Response::TakeBackup(())),
         any(list(""), Response::ListBackups(vec![backup(7), backup(12)])),
         any(list("1"), Response::ListBackups(vec![backup(12)])),
-        any(GetBackup { id: 7 }, Response::GetBackup(backup(7))),
-        any(DeleteBackup { id: 7 }, Response::DeleteBackup(())),
+        any(
+            GetBackup {
+                id: BackupId::new(7),
+            },
+            Response::GetBackup(backup(7)),
+        ),
+        any(
+            DeleteBackup {
+                id: BackupId::new(7),
+            },
+            Response::DeleteBackup(()),
+        ),
     ]);
     let rest = rest(&script, None).await;
     let taken = rest.call("POST", BACKUPS, r#"{"backupId": "13"}"#).await;
@@ -163,9 +173,18 @@ async fn refusals_of_brokers_become_problems() {
     let script = Script::of(&[
         (None, list(""), Err(RequestError::NoStore)),
         (None, TakeBackup { id: 8 }.into(), Err(stale)),
-        (None, GetBackup { id: 9 }.into(), Err(lost.in_transport())),
+        (
+            None,
+            GetBackup {
+                id: BackupId::new(9),
+            }
+            .into(),
+            Err(lost.in_transport()),
+        ),
         any(
-            GetBackup { id: 8 },
+            GetBackup {
+                id: BackupId::new(8),
+            },
             Response::GetBackup(from_value(missing).unwrap()),
         ),
     ]);
@@ -339,13 +358,13 @@ async fn restore_preview_keeps_long_ids_and_checks_its_query() {
     let row = |point, timeline| {
         let selection = Selection { point, timeline };
         let plan = RestorePreview {
-            base_backup_id,
+            base_backup_id: BackupId::new(base_backup_id),
             ..RestorePreview::default()
         };
         any(PreviewRestore { selection }, Response::PreviewRestore(plan))
     };
     let script = Script::of(&[
-        row(Point::Backup(base_backup_id), None),
+        row(Point::Backup(BackupId::new(base_backup_id)), None),
         row(Point::At(1000), Some(2)),
         row(Point::Newest, None),
     ]);

@@ -119,7 +119,7 @@ fn partition(number: u32, state: BackupState) -> PartitionStatus {
 
 fn completed(id: u64) -> BackupStatus {
     BackupStatus::aggregate(
-        BackupId(id),
+        BackupId::new(id),
         vec![
             partition(1, BackupState::Completed),
             partition(2, BackupState::Completed),
@@ -154,7 +154,7 @@ async fn an_id_that_only_the_store_has_is_refused() {
     let fake = Arc::new(Fake::default());
     fake.latest.lock().unwrap().extend([(1, 5), (2, 5)]);
     let known = PartitionStatus::new(PartitionId(1), BackupState::Completed);
-    let there = BackupStatus::aggregate(BackupId(6), vec![known]);
+    let there = BackupStatus::aggregate(BackupId::new(6), vec![known]);
     fake.stored.lock().unwrap().push(there);
     for (path, body) in [
         ("/actuator/backups/6", ""),
@@ -288,7 +288,7 @@ async fn missing_backups_are_reported_as_in_each_api_version() {
 async fn backups_unknown_to_the_store_are_reported_by_partitions() {
     let fake = Arc::new(Fake::default());
     let known = |failure: Option<&str>| KnownBackup {
-        id: BackupId(3),
+        id: BackupId::new(3),
         created_at_ms: 5,
         position: 8,
         failure: failure.map(str::to_owned),
@@ -325,7 +325,7 @@ async fn status_comes_from_partitions_when_the_store_hangs() {
         ..Fake::default()
     };
     let known = KnownBackup {
-        id: BackupId(3),
+        id: BackupId::new(3),
         created_at_ms: 5,
         position: 8,
         failure: None,

@@ -52,7 +52,7 @@ fn log(letters: &str) -> MemoryLog {
             time: end.time,
             first_position: end.position.next(),
             checkpoint: match letter {
-                'b' | 'f' => CheckpointId(1),
+                'b' | 'f' => CheckpointId::new(1),
                 _ => CheckpointId::NONE,
             },
         };

@@ -1,7 +1,7 @@
 //! The latest checkpoints of all partitions, in the newest generation of backup ids.
 
 use futures::future::join_all;
-use skep_admin::RequestError;
+use skep_admin::{BackupId, RequestError};
 
 use crate::operations::node::{BackupNode, KnownBackup};
 
@@ -11,7 +11,7 @@ pub struct Checkpoints {
     /// The highest generation of any partition.
     pub generation: u64,
     /// The latest id in that generation, for each partition in order.
-    pub ids: Vec<Option<u64>>,
+    pub ids: Vec<Option<BackupId>>,
     /// Whether an interrupted reset has left a partition in an earlier generation.
     pub is_mixed: bool,
 }
@@ -33,8 +33,8 @@ impl Checkpoints {
     }
 
     /// The highest id; 0 if there is none.
-    pub fn highest(&self) -> u64 {
-        self.ids.iter().flatten().max().copied().unwrap_or(0)
+    pub fn highest(&self) -> BackupId {
+        self.ids.iter().flatten().max().copied().unwrap_or_default()
     }
 }
 
@@ -52,16 +52,11 @@ pub async fn unfinished(node: &dyn BackupNode) -> Result<Vec<KnownBackup>, Reque
     Ok(all.concat())
 }
 
-/// The highest id of any backup in any state; 0 if there is none.
+/// The highest id of the backup API that a backup in any state has; 0 if there is none.
 pub async fn highest_existing(node: &dyn BackupNode) -> Result<u64, RequestError> {
     // In this order: a backup leaves the partition's state only after it has reached the store.
-    let known = unfinished(node)
-        .await?
-        .into_iter()
-        .map(|one| one.id.0)
-        .max();
+    let known = unfinished(node).await?.into_iter().map(|one| one.id);
     let stored = node.stored_backups("").await?;
-    Ok(known
-        .max(stored.last().map(|one| one.backup_id.0))
-        .unwrap_or(0))
+    let all = known.chain(stored.iter().map(|one| one.backup_id));
+    Ok(all.filter_map(BackupId::of_api).max().unwrap_or(0))
 }

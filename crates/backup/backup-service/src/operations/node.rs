@@ -65,7 +65,7 @@ pub struct LatestCheckpoint {
     /// How often the backup state was reset.
     pub generation: u64,
     /// Its id; `None` before the first checkpoint of the generation.
-    pub id: Option<u64>,
+    pub id: Option<BackupId>,
 }
 
 /// A partition's answer to the request for a checkpoint.
@@ -74,7 +74,7 @@ pub struct CheckpointAnswer {
     /// Whether the checkpoint was created; if not, its id was not higher than the latest.
     pub created: bool,
     /// Id of the latest checkpoint after this request.
-    pub latest: u64,
+    pub latest: BackupId,
 }
 
 /// A running or failed backup, as recorded in a partition's state.

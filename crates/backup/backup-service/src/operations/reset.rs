@@ -27,6 +27,6 @@ pub async fn reset(node: &dyn BackupNode) -> Result<(), RequestError> {
     }
     begin_generation(node, latest.generation.saturating_add(1)).await?;
     // Otherwise retention would treat a manual backup with such an id as a scheduled one.
-    let highest = BackupId(highest_existing(node).await?);
+    let highest = BackupId::new(highest_existing(node).await?);
     node.forget_scheduled_above(highest).await
 }

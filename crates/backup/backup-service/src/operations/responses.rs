@@ -20,18 +20,19 @@ pub async fn get_backup(
     status::of(node, id, store_timeout).await.map(backup)
 }
 
-/// Lists the backups whose ids begin with these digits, by ascending id.
+/// Lists the backups of the backup API whose ids begin with these digits, by ascending id.
 pub async fn list_backups(node: &dyn BackupNode, prefix: &str) -> Reply<Vec<Backup>> {
-    let all = status::all(node, prefix).await?;
+    let mut all = status::all(node, prefix).await?;
+    all.retain(|status| !status.backup_id.is_base());
     Ok(all.into_iter().map(backup).collect())
 }
 
-/// The latest checkpoint and the latest completed backup of each partition.
+/// The latest checkpoint and the latest completed backup of each partition, without base backups.
 pub async fn latest_checkpoints(node: &dyn BackupNode) -> Reply<LatestCheckpoints> {
     let latest = Checkpoints::read(node).await?.ids;
     let all = list_backups(node, "").await?;
     let checkpoint = |partition_id: u32, checkpoint_id: u64| {
-        let backup = all.iter().find(|one| one.backup_id == checkpoint_id);
+        let backup = all.iter().find(|one| one.backup_id.number == checkpoint_id);
         let mut parts = backup.into_iter().flat_map(|backup| &backup.details);
         let part = parts.find(|part| part.partition_id == partition_id);
         Checkpoint {
@@ -41,13 +42,13 @@ pub async fn latest_checkpoints(node: &dyn BackupNode) -> Reply<LatestCheckpoint
             created_at: part.and_then(|part| part.created_at.clone()),
         }
     };
-    let latest = (1..)
-        .zip(latest)
-        .filter_map(|(partition, id)| Some(checkpoint(partition, id?)));
+    let latest = (1..).zip(latest).filter_map(|(partition, id)| {
+        Some(checkpoint(partition, id.filter(|id| id.number > 0)?.number))
+    });
     let completed = all.iter().rfind(|one| one.state == BackupState::Completed);
     let completed = completed.into_iter().flat_map(|backup| {
         let parts = backup.details.iter();
-        parts.map(move |part| checkpoint(part.partition_id, backup.backup_id))
+        parts.map(move |part| checkpoint(part.partition_id, backup.backup_id.number))
     });
     Ok(LatestCheckpoints {
         checkpoint_states: latest.collect(),
@@ -58,7 +59,7 @@ pub async fn latest_checkpoints(node: &dyn BackupNode) -> Reply<LatestCheckpoint
 /// Converts the status of a backup.
 pub fn backup(status: BackupStatus) -> Backup {
     Backup {
-        backup_id: status.backup_id.0,
+        backup_id: status.backup_id,
         state: state(status.state),
         failure_reason: status.failure_reason,
         last_verified_at: timestamp(status.verified.map(|verified| verified.at_ms)),

@@ -9,7 +9,7 @@ use skep_blob::BlobRef;
 use tokio::time::timeout;
 
 use crate::operations::checkpoints::{Checkpoints, begin_generation, highest_existing};
-use crate::operations::node::BackupNode;
+use crate::operations::node::{BackupNode, CheckpointAnswer};
 
 /// From this distance to the latest id on, a refusal explains how to lower that id. Retries and
 /// races between clients get exactly Zeebe's text.
@@ -27,19 +27,19 @@ pub enum TakeError {
     /// The id is not higher than the latest one.
     Stale {
         /// The requested id.
-        requested: u64,
+        requested: BackupId,
         /// The latest id.
-        latest: u64,
+        latest: BackupId,
     },
     /// The store has a backup with this id that no partition knows.
     Foreign {
         /// The requested id.
-        requested: u64,
+        requested: BackupId,
     },
     /// The id belonged to a deleted backup that the store still refers to.
     Reserved {
         /// The requested id.
-        requested: u64,
+        requested: BackupId,
         /// The next id that is not reserved.
         next: Option<BackupId>,
     },
@@ -66,43 +66,54 @@ pub async fn take(
     id: BackupId,
     time_limit: Duration,
 ) -> Result<(), TakeError> {
-    let partitions = 1..=node.partition_count();
     let latest = Checkpoints::read(node).await?;
     let (generation, highest) = (latest.generation, latest.highest());
     let stale = TakeError::Stale {
-        requested: id.0,
+        requested: id,
         latest: highest,
     };
-    if highest > id.0 || highest == id.0 && is_taken(node, id, &latest, time_limit).await {
+    if highest > id || highest == id && is_taken(node, id, &latest, time_limit).await {
         return Err(stale);
     }
     if latest.is_mixed {
         begin_generation(node, generation).await?;
     }
-    if generation > 0 && highest == 0 && id != BackupId::INITIAL {
+    if id.is_base() {
+        // A reset since the id was chosen has made it too high.
+        if id.number > highest.number && id.number > highest_existing(node).await? {
+            return Err(stale);
+        }
+        // The backup before it may still be on its way to some partitions, which would refuse it.
+        if !highest.is_base()
+            && highest.number > 0
+            && !is_taken(node, highest, &latest, time_limit).await
+        {
+            create_checkpoints(node, highest, generation).await?;
+        }
+    } else if generation > 0 && highest.number == 0 {
         // Retention and `latest` rely on ids that ascend with time among the existing backups.
-        let latest = highest_existing(node).await?;
-        if latest >= id.0 {
+        let latest = BackupId::new(highest_existing(node).await?);
+        if latest >= id {
             return Err(TakeError::Stale {
-                requested: id.0,
+                requested: id,
                 latest,
             });
         }
     }
-    if generation > 0 && highest < id.0 {
+    if generation > 0 && highest < id {
         let next = node.first_unreserved(id).await?;
         if next != Some(id) {
             return Err(TakeError::Reserved {
-                requested: id.0,
+                requested: id,
                 next,
             });
         }
     }
-    if highest < id.0
+    if highest < id
         && let Ok(Ok(stored)) = timeout(time_limit, node.stored_backup(id)).await
     {
         if stored.state != BackupState::DoesNotExist {
-            return Err(TakeError::Foreign { requested: id.0 });
+            return Err(TakeError::Foreign { requested: id });
         }
         // A restore, too, can bring a cluster back below a deleted id.
         if generation == 0
@@ -110,31 +121,37 @@ pub async fn take(
             && next != Some(id)
         {
             return Err(TakeError::Reserved {
-                requested: id.0,
+                requested: id,
                 next,
             });
         }
     }
-    let answers =
-        join_all(partitions.map(|partition| node.create_checkpoint(partition, id, generation)))
-            .await;
-    let answers: Vec<_> = answers
-        .into_iter()
-        .collect::<Result<_, _>>()
-        .map_err(TakeError::Request)?;
+    let answers = create_checkpoints(node, id, generation).await?;
     let highest = answers
         .iter()
         .map(|answer| answer.latest)
         .max()
-        .unwrap_or(0);
-    if answers.iter().any(|answer| answer.created) && highest == id.0 {
+        .unwrap_or_default();
+    // A base backup may have followed already.
+    let is_latest = highest == id || !id.is_base() && highest.number == id.number;
+    if answers.iter().any(|answer| answer.created) && is_latest {
         Ok(())
     } else {
         Err(TakeError::Stale {
-            requested: id.0,
+            requested: id,
             latest: highest,
         })
     }
+}
+
+async fn create_checkpoints(
+    node: &dyn BackupNode,
+    id: BackupId,
+    generation: u64,
+) -> Result<Vec<CheckpointAnswer>, RequestError> {
+    let partitions = 1..=node.partition_count();
+    let answers = partitions.map(|partition| node.create_checkpoint(partition, id, generation));
+    join_all(answers).await.into_iter().collect()
 }
 
 /// Whether all partitions of a backup have its checkpoint. One that is being added lacks the id of
@@ -145,7 +162,7 @@ async fn is_taken(
     latest: &Checkpoints,
     time_limit: Duration,
 ) -> bool {
-    if latest.ids.iter().all(|latest| *latest == Some(id.0)) {
+    if latest.ids.iter().all(|latest| *latest == Some(id)) {
         return true;
     }
     let Ok(Ok(stored)) = timeout(time_limit, node.stored_backup(id)).await else {
@@ -159,9 +176,13 @@ pub async fn take_next(node: &dyn BackupNode, time_limit: Duration) -> Result<Ba
     let mut retries = 0;
     loop {
         let existing = highest_existing(node).await?;
-        let highest = Checkpoints::read(node).await?.highest().max(existing);
-        let free = match highest < BackupId::MAX.0 {
-            true => node.first_unreserved(BackupId(highest + 1)).await?,
+        let highest = Checkpoints::read(node)
+            .await?
+            .highest()
+            .number
+            .max(existing);
+        let free = match highest < BackupId::MAX.number {
+            true => node.first_unreserved(BackupId::new(highest + 1)).await?,
             false => None,
         };
         let id = free.ok_or_else(|| {
@@ -181,12 +202,12 @@ pub async fn take_next(node: &dyn BackupNode, time_limit: Duration) -> Result<Ba
 }
 
 impl TakeError {
-    /// The refusal for a client, which must not mistake an automatic backup for its own.
+    /// The refusal for a client, which must not mistake a scheduled backup for its own.
     pub async fn explained(self, store: &BlobRef, time_limit: Duration) -> RequestError {
         if let TakeError::Stale { requested, .. } = self
             && let Ok(Ok(all)) =
                 timeout(time_limit, list_scheduled(&**store, &RetryPolicy::never())).await
-            && all.iter().any(|one| one.backup_id.0 == requested)
+            && all.iter().any(|one| one.backup_id == requested)
         {
             return RequestError::Conflict(format!(
                 "{}. Backup {requested} was taken automatically, and lacks the work since then. Use a higher id, or let 'skep backup take' choose one",
@@ -200,8 +221,9 @@ impl TakeError {
     pub fn message(&self) -> String {
         match self {
             TakeError::Stale { requested, latest } => {
-                let is_suspicious = latest.saturating_sub(*requested) >= SUSPICIOUS_GAP
-                    || *latest >= BackupId::MAX.0;
+                let latest = latest.number;
+                let is_suspicious = latest.saturating_sub(requested.number) >= SUSPICIOUS_GAP
+                    || latest >= BackupId::MAX.number;
                 let advice = if is_suspicious { HOW_TO_LOWER_IDS } else { "" };
                 format!(
                     "Requested backup has id {requested}. The latest backup has id {latest}. Id of new backups must be higher than the previous one. {advice}"

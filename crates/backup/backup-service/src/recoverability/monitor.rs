@@ -65,7 +65,7 @@ pub async fn run(cluster: Arc<dyn Cluster>, store: BlobRef, shown: Arc<Shown>) {
             .filter(|_| last.continuous && base_checked.elapsed() >= base_poll)
         {
             base_checked = Instant::now();
-            has_changed |= !is_intact(&store, BackupId(base)).await;
+            has_changed |= !is_intact(&store, base).await;
         }
         if has_changed {
             pause = PAUSE_MIN;

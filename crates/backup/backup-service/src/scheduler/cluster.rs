@@ -16,6 +16,11 @@ pub trait Cluster: Send + Sync + 'static {
         true
     }
 
+    /// Whether its feature level has ids for base backups.
+    fn has_base_ids(&self) -> bool {
+        true
+    }
+
     /// The latest checkpoints of the partitions.
     fn latest(&self) -> BoxFuture<'_, Result<Latest, RequestError>>;
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skep_backup::testkit::Bug;
-use skep_backup::{BackupId, ScheduledBackup};
+use skep_backup::{BackupId, RetentionScope, ScheduledBackup};
 use skep_blob::BlobRef;
 use skep_system::backoff::Backoff;
 use skep_system::clock::now_ms;
@@ -23,13 +23,13 @@ use crate::scheduler::settings::KeeperSettings;
 
 /// How often a broker looks whether it is the keeper.
 const ROLE_PAUSE: Duration = Duration::from_secs(1);
+/// How often it looks whether the feature level has risen.
+const LEVEL_PAUSE: Duration = Duration::from_millis(200);
 /// How often the backups are looked at when nothing is due, for the metrics.
 const LOOK_PAUSE: Duration = Duration::from_secs(5 * 60);
 /// Pause after a backup that was needed for recovery. It doubles while the need remains.
 const BASE_PAUSE_MS: u64 = 5_000;
 const BASE_PAUSE_MS_MAX: u64 = 10 * 60_000;
-/// From this length of a log on, trimming its archive matters more than leaving ids to the user.
-const LONG_LOG_ENTRIES: u64 = 100_000;
 /// Pause before the first look after a start without a schedule.
 const FIRST_PAUSE: Duration = Duration::from_secs(60);
 /// Pause after the first failure to look at them, and the longest one.
@@ -84,9 +84,14 @@ impl<C: Cluster> Keeper<C> {
                 tokio::time::sleep(FIRST_PAUSE).await;
             }
             loop {
+                let had_base_ids = self.cluster.has_base_ids();
                 let pause = self.turn().await;
-                // The end of the pause is a reason to look like any other.
-                let _ = tokio::time::timeout(pause, self.shown.need_changed()).await;
+                tokio::select! {
+                    biased;
+                    () = self.shown.need_changed() => {}
+                    () = await_base_ids(&*self.cluster), if !had_base_ids => {}
+                    () = tokio::time::sleep(pause) => {}
+                }
             }
         }))
     }
@@ -122,7 +127,7 @@ impl<C: Cluster> Keeper<C> {
 
     /// Takes a backup and deletes others, if that is due. Returns when something is due next.
     pub async fn look(&mut self, now_ms: u64) -> Result<u64, KeeperError> {
-        let seen = see(&*self.cluster, &self.store).await?;
+        let seen = see(&*self.cluster, &self.store, &self.settings).await?;
         self.show(&seen);
         // After a reset of the backup state, a new backup may get the id of one that is gone.
         let exists = |id: &BackupId| {
@@ -133,11 +138,12 @@ impl<C: Cluster> Keeper<C> {
         self.deleted.retain(exists);
         self.foreign.retain(exists);
         let schedule = self.settings.schedule.as_ref();
-        let mut due = schedule.map_or(u64::MAX, |schedule| {
+        let scheduled_due = schedule.map_or(u64::MAX, |schedule| {
             seen.due(schedule, now_ms, &self.settings.zone)
         });
-        let base_due = self.base_due(now_ms).await;
-        due = due.min(base_due.map_or(u64::MAX, |due| seen.after_running(due, now_ms)));
+        let base_due = self.base_due(&seen, now_ms).await;
+        let due =
+            scheduled_due.min(base_due.map_or(u64::MAX, |due| seen.after_running(due, now_ms)));
         let mut next = match seen.step(due, now_ms) {
             Step::Wait(until) => until,
             Step::Resume(id) if usable_id(&self.store, id).await? == id => {
@@ -147,10 +153,17 @@ impl<C: Cluster> Keeper<C> {
                 ask(&*self.cluster, &self.store, id, &records).await?;
                 now_ms
             }
-            Step::Take(id) | Step::Resume(id) => {
-                let is_initial = self.settings.spares_ids && seen.is_empty();
-                let id =
-                    usable_id(&self.store, if is_initial { BackupId::INITIAL } else { id }).await?;
+            Step::Take | Step::Resume(_) if due > now_ms && self.settings.schedule.is_none() => due,
+            Step::Take | Step::Resume(_) => {
+                let is_base = self.settings.continuous
+                    && scheduled_due > now_ms
+                    && self.cluster.has_base_ids();
+                let from = if is_base {
+                    seen.next_base_id()
+                } else {
+                    seen.next_id()
+                };
+                let id = usable_id(&self.store, from).await?;
                 take(&*self.cluster, &self.store, id, now_ms).await?;
                 self.shown.note_store_change();
                 let pause_ms = self
@@ -176,12 +189,20 @@ impl<C: Cluster> Keeper<C> {
     }
 
     /// When to take a backup because the present cannot be restored without one.
-    async fn base_due(&mut self, now_ms: u64) -> Option<u64> {
+    async fn base_due(&mut self, seen: &Seen, now_ms: u64) -> Option<u64> {
+        let has_ids = self.cluster.has_base_ids();
+        if !has_ids && self.settings.schedule.is_none() && !self.settings.bases_take_api_ids {
+            return None;
+        }
+        let is_wanted = has_ids
+            && self.settings.continuous
+            && self.settings.rules.scope == RetentionScope::Bases
+            && seen.lacks_recent_base(now_ms);
         // Without a continuous backup, the schedule itself takes the first one and repeats failed
         // ones; only the loss of a backup is made up for.
         let last = self.shown.recovery();
         let is_suspected = match self.settings.continuous {
-            true => last.is_none_or(|last| last.needs_backup),
+            true => is_wanted || last.is_none_or(|last| last.needs_backup),
             false => {
                 self.settings.schedule.is_some()
                     && last.is_some_and(|last| last.needs_backup)
@@ -196,16 +217,11 @@ impl<C: Cluster> Keeper<C> {
             true => Some(self.cluster.recovery().await),
             false => None,
         };
-        let Some(status) =
-            status.filter(|status| status.needs_backup && !Bug::BaseNotTaken.is_planted())
-        else {
+        let status = status.filter(|status| status.needs_backup || is_wanted && status.restorable);
+        let Some(status) = status.filter(|_| !Bug::BaseNotTaken.is_planted()) else {
             self.base_attempt = None;
             return None;
         };
-        let is_only_old = status.restorable && status.problem.is_none();
-        if is_only_old && self.settings.spares_ids && !self.has_long_log().await {
-            return None;
-        }
         let Some((at_ms, pause_ms)) = self.base_attempt else {
             info!(reason = status.problem, "recovery needs a new base backup");
             return Some(now_ms);
@@ -216,14 +232,6 @@ impl<C: Cluster> Keeper<C> {
         } else {
             at_ms + pause_ms
         })
-    }
-
-    async fn has_long_log(&self) -> bool {
-        let archives = self.cluster.archives().await.unwrap_or_default();
-        archives
-            .iter()
-            .flatten()
-            .any(|one| one.next_index > LONG_LOG_ENTRIES)
     }
 
     fn show(&self, seen: &Seen) {
@@ -250,9 +258,9 @@ impl<C: Cluster> Keeper<C> {
         } = decide(&*store, &settings, seen_of, now_ms).await?;
         foreign.retain(|id| !self.foreign.contains(id));
         if !foreign.is_empty() {
-            let ids: Vec<u64> = foreign.iter().map(|id| id.0).collect();
+            let ids = listed(&foreign);
             warn!(
-                backups = ?ids,
+                backups = %ids,
                 "retention keeps these backups, because they may lead to work that the current timeline does not contain ('skep backup timeline'). Delete them if it is not needed"
             );
             self.foreign.extend(foreign);
@@ -260,8 +268,8 @@ impl<C: Cluster> Keeper<C> {
         let mut left: BTreeSet<BackupId> = there.iter().map(|status| status.backup_id).collect();
         if !superfluous.is_empty() {
             self.cluster.delete(&superfluous).await?;
-            let ids: Vec<u64> = superfluous.iter().map(|id| id.0).collect();
-            info!(backups = ?ids, "deleted backups that no rule keeps");
+            let ids = listed(&superfluous);
+            info!(backups = %ids, "deleted backups that no rule keeps");
             left.retain(|id| !superfluous.contains(id));
             self.deleted.extend(superfluous);
         }
@@ -274,6 +282,18 @@ impl<C: Cluster> Keeper<C> {
             );
         }
         Ok(())
+    }
+}
+
+fn listed(ids: &[BackupId]) -> String {
+    let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
+    format!("[{}]", ids.join(", "))
+}
+
+/// Waits until the feature level has risen, as it does soon after a first start or an upgrade.
+async fn await_base_ids(cluster: &impl Cluster) {
+    while !cluster.has_base_ids() {
+        tokio::time::sleep(LEVEL_PAUSE).await;
     }
 }
 

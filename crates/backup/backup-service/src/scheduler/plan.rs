@@ -10,6 +10,7 @@
 use skep_backup::{BackupId, BackupState, BackupStatus, ScheduledBackup};
 use skep_bpmn::timer::TimeZone;
 
+use crate::recoverability::BASE_AGE_MS_MAX;
 use crate::scheduler::schedule::Schedule;
 
 /// Pause after the first failure; doubled after each further one.
@@ -23,9 +24,9 @@ const RUNNING_MS: u64 = 10_000;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Latest {
     /// The lowest id.
-    pub lowest: Option<u64>,
+    pub lowest: Option<BackupId>,
     /// The highest id.
-    pub highest: Option<u64>,
+    pub highest: Option<BackupId>,
 }
 
 /// What was seen, in the order in which it must be read.
@@ -44,8 +45,8 @@ pub struct Seen {
 pub enum Step {
     /// Nothing before this time.
     Wait(u64),
-    /// Take a backup with this id.
-    Take(BackupId),
+    /// Take a backup.
+    Take,
     /// Ask the partitions once more for a backup that is recorded already: the keeper before was
     /// interrupted.
     Resume(BackupId),
@@ -60,18 +61,39 @@ impl Seen {
         place.ok().map(|place| self.backups[place].state)
     }
 
-    /// The last backup that can be restored, as far as is known.
-    pub fn last_good(&self) -> Option<&BackupStatus> {
-        let is_good = |status: &&BackupStatus| {
+    /// The backups that can be restored, as far as is known, the newest first. Base backups that
+    /// follow an id from before a reset are left out.
+    fn good(&self) -> impl Iterator<Item = &BackupStatus> {
+        let highest = self.highest().number;
+        self.backups.iter().rev().filter(move |status| {
             let damaged = status.verified.is_some_and(|verified| !verified.sound);
-            status.state == BackupState::Completed && !damaged
-        };
-        self.backups.iter().rev().find(is_good)
+            status.state == BackupState::Completed && !damaged && status.backup_id.number <= highest
+        })
     }
 
-    /// How many scheduled backups have failed since the last one that has not.
+    /// The last backup that can be restored, as far as is known.
+    pub fn last_good(&self) -> Option<&BackupStatus> {
+        self.good().next()
+    }
+
+    /// Whether no base backup is recent. Other backups can be deleted at any time, so the restore
+    /// points of the default retention cannot depend on them.
+    pub fn lacks_recent_base(&self, now_ms: u64) -> bool {
+        let last = self.good().find(|status| status.backup_id.is_base());
+        let at_ms = last.and_then(taken_at_ms);
+        at_ms.is_none_or(|at_ms| now_ms.abs_diff(at_ms) > BASE_AGE_MS_MAX)
+    }
+
+    /// How many of the scheduler's backups have failed since the last one that has not.
     pub fn failures(&self) -> u32 {
-        let states = self.scheduled.iter().rev().map(|record| self.state(record));
+        self.failures_among(self.scheduled.iter())
+    }
+
+    fn failures_among<'a>(
+        &self,
+        records: impl DoubleEndedIterator<Item = &'a ScheduledBackup>,
+    ) -> u32 {
+        let states = records.rev().map(|record| self.state(record));
         let ended = states.filter(|state| *state != Some(BackupState::InProgress));
         let failed = ended.take_while(|state| {
             matches!(state, Some(BackupState::Failed | BackupState::Incomplete))
@@ -79,38 +101,54 @@ impl Seen {
         failed.count() as u32
     }
 
-    /// The highest id of a checkpoint or a backup.
-    fn highest(&self) -> u64 {
-        let stored = self.backups.last().map_or(0, |status| status.backup_id.0);
-        self.latest.highest.unwrap_or(0).max(stored)
+    /// The records of the schedule, without those of base backups.
+    fn of_schedule(&self) -> impl DoubleEndedIterator<Item = &ScheduledBackup> {
+        self.scheduled.iter().filter(|one| !one.backup_id.is_base())
+    }
+
+    /// The highest id of a checkpoint, or of a stored backup of the backup API.
+    fn highest(&self) -> BackupId {
+        let mut stored = self.backups.iter().map(|status| status.backup_id);
+        let stored = stored.rfind(|id| !id.is_base());
+        self.latest.highest.max(stored).unwrap_or_default()
     }
 
     /// Drops the records of deleted backups from before a reset or a restore, which would bring
     /// their ids back. Only the record of the very next id can be ahead of its backup.
-    pub fn without_obsolete_records(mut self) -> Seen {
-        let next = self.highest().saturating_add(1).min(BackupId::MAX.0);
-        self.scheduled.retain(|record| record.backup_id.0 <= next);
+    pub fn without_obsolete_records(mut self, takes_api_ids: bool) -> Seen {
+        let highest = self.highest().number;
+        let next = highest.saturating_add(takes_api_ids.into());
+        self.scheduled
+            .retain(|record| match record.backup_id.of_api() {
+                Some(number) => number <= next.min(BackupId::MAX.number),
+                None => record.backup_id.number <= highest,
+            });
         self
     }
 
-    /// Whether there is neither a checkpoint nor a backup.
-    pub fn is_empty(&self) -> bool {
-        self.latest.highest.is_none() && self.backups.is_empty()
+    /// An id of the backup API above all that exist. It may exceed [`BackupId::MAX`].
+    pub fn next_id(&self) -> BackupId {
+        let recorded = self.scheduled.last().map(|record| record.backup_id);
+        let highest = self.highest().max(recorded.unwrap_or_default());
+        BackupId::new(highest.number.saturating_add(1))
     }
 
-    /// An id above all that exist. It may exceed [`BackupId::MAX`].
-    pub fn next_id(&self) -> BackupId {
-        let recorded = self.scheduled.last().map_or(0, |record| record.backup_id.0);
-        BackupId(self.highest().max(recorded).saturating_add(1))
+    /// The id for a base backup: after all others, and before the next id of the backup API.
+    pub fn next_base_id(&self) -> BackupId {
+        let highest = self.highest();
+        let stored = self.backups.iter().map(|status| status.backup_id);
+        let all = stored.chain(self.scheduled.iter().map(|record| record.backup_id));
+        let same = all.filter(|id| id.number == highest.number);
+        same.fold(highest, BackupId::max).next_base()
     }
 
     /// When the schedule asks for the next backup; in the past if it is due. Whatever was missed is
     /// made up for by one backup.
     pub fn due(&self, schedule: &Schedule, now_ms: u64, zone: &TimeZone) -> u64 {
-        let last = match (self.scheduled.last(), self.last_good()) {
+        let last_good = self.good().find(|status| !status.backup_id.is_base());
+        let last = match (self.of_schedule().next_back(), last_good) {
             (Some(record), _) => record.asked_at_ms,
             (None, Some(backup)) => taken_at_ms(backup).unwrap_or(now_ms),
-            // There is nothing to restore yet.
             (None, None) => return now_ms,
         };
         // A clock that was wrong once must not stop the schedule.
@@ -122,9 +160,9 @@ impl Seen {
         }
     }
 
-    /// The pause after the last backup if that has failed.
+    /// The pause after the last scheduled backup if that has failed.
     fn pause_ms(&self) -> Option<u64> {
-        let failures = self.failures().checked_sub(1)?;
+        let failures = self.failures_among(self.of_schedule()).checked_sub(1)?;
         Some(PAUSE_MS_MAX.min(PAUSE_MS << failures.min(16)))
     }
 
@@ -132,20 +170,20 @@ impl Seen {
     /// has and no partition knows is from before a restore.
     fn is_interrupted(&self, id: BackupId, state: Option<BackupState>) -> bool {
         let may_go_on = match state {
-            None => self.highest() <= id.0,
+            None => self.highest() <= id,
             Some(BackupState::InProgress | BackupState::Incomplete) => {
-                self.latest.highest == Some(id.0)
+                self.latest.highest == Some(id)
             }
             Some(_) => false,
         };
-        may_go_on && self.latest.lowest < Some(id.0)
+        may_go_on && self.latest.lowest < Some(id)
     }
 
     /// Defers a base backup while the latest backup runs: that may become the base, and a newer one
     /// would make it skip the index.
     pub fn after_running(&self, due_ms: u64, now_ms: u64) -> u64 {
-        let is_running = self.backups.last().is_some_and(|last| {
-            last.state == BackupState::InProgress && Some(last.backup_id.0) == self.latest.highest
+        let is_running = self.backups.iter().any(|one| {
+            one.state == BackupState::InProgress && Some(one.backup_id) == self.latest.highest
         });
         match is_running {
             true => due_ms.max(now_ms + RUNNING_MS),
@@ -162,13 +200,13 @@ impl Seen {
             }
             // No partition knows an upload that the cluster before a restore has left behind.
             let is_running = state == Some(BackupState::InProgress)
-                && self.latest.highest >= Some(record.backup_id.0);
+                && self.latest.highest >= Some(record.backup_id);
             if due_ms <= now_ms && is_running {
                 return Step::Wait(now_ms + RUNNING_MS);
             }
         }
         match due_ms <= now_ms {
-            true => Step::Take(self.next_id()),
+            true => Step::Take,
             false => Step::Wait(due_ms),
         }
     }

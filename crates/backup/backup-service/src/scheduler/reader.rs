@@ -169,12 +169,12 @@ impl<C: Cluster> Reader<C> {
         let mut given_up = BTreeMap::new();
         for (id, reason) in &read.unreadable {
             warn!(
-                backup = id.0,
+                backup = %id,
                 reason, "a manifest of this backup is damaged"
             );
             let mended = repair_cluster_manifest(&*self.store, *id, &RetryPolicy::default()).await;
             match mended {
-                Ok(true) => info!(backup = id.0, "its manifest has been written again"),
+                Ok(true) => info!(backup = %id, "its manifest has been written again"),
                 _ => {
                     self.give_up(*id, Finding::Unreadable, reason).await?;
                     given_up.insert(*id, false);
@@ -189,7 +189,7 @@ impl<C: Cluster> Reader<C> {
                 .first()
                 .map(|one| format!("{} is {}", one.path, one.kind));
             warn!(
-                backup = id.0,
+                backup = %id,
                 objects = damages.len(),
                 first,
                 "stored objects of this backup are damaged; they are being mended"
@@ -227,7 +227,7 @@ impl<C: Cluster> Reader<C> {
             match repair_backup(&self.store, id, &damages, &holder, &retry).await {
                 Ok(report) if report.left.is_empty() => {
                     info!(
-                        backup = id.0,
+                        backup = %id,
                         objects = report.mended.len(),
                         "the backup is whole again"
                     );
@@ -236,7 +236,7 @@ impl<C: Cluster> Reader<C> {
                 Err(BackupError::NotFound { .. } | BackupError::Deleted { .. }) => {}
                 Err(error) if error.is_transient() => return Err(error),
                 Err(error) => {
-                    warn!(backup = id.0, %error, "the backup could not be repaired");
+                    warn!(backup = %id, %error, "the backup could not be repaired");
                     left.insert(id, damages);
                 }
             }
@@ -246,7 +246,11 @@ impl<C: Cluster> Reader<C> {
 
     /// Takes a backup and waits for it.
     async fn upload_again(&self) -> Result<(), KeeperError> {
-        let id = see(&*self.cluster, &self.store).await?.next_id();
+        let seen = see(&*self.cluster, &self.store, &self.settings).await?;
+        let id = match self.cluster.has_base_ids() {
+            true => seen.next_base_id(),
+            false => seen.next_id(),
+        };
         let id = usable_id(&self.store, id).await?;
         take(&*self.cluster, &self.store, id, now_ms()).await?;
         let deadline = Instant::now() + BACKUP_TIMEOUT;
@@ -271,11 +275,11 @@ impl<C: Cluster> Reader<C> {
     ) -> Result<(), BackupError> {
         match finding {
             Finding::Partial(damages) if damages.iter().all(|damage| damage.of_index) => warn!(
-                backup = id.0,
+                backup = %id,
                 reason, "the search index in this backup is damaged; a restore will lack history"
             ),
             _ => error!(
-                backup = id.0,
+                backup = %id,
                 reason,
                 "this backup is damaged and cannot be restored. Use another one, or put the objects back from a copy of the store"
             ),

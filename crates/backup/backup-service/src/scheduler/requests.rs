@@ -42,7 +42,11 @@ impl From<RequestError> for KeeperError {
 
 /// Reads everything that a decision depends on. The order matters, see
 /// [`crate::scheduler::plan`].
-pub async fn see(cluster: &impl Cluster, store: &BlobRef) -> Result<Seen, KeeperError> {
+pub async fn see(
+    cluster: &impl Cluster,
+    store: &BlobRef,
+    settings: &KeeperSettings,
+) -> Result<Seen, KeeperError> {
     let latest = cluster.latest().await?;
     let backups = cluster.backups().await?;
     let scheduled = list_scheduled(&**store, &RetryPolicy::default()).await?;
@@ -51,7 +55,7 @@ pub async fn see(cluster: &impl Cluster, store: &BlobRef) -> Result<Seen, Keeper
         backups,
         scheduled,
     };
-    Ok(seen.without_obsolete_records())
+    Ok(seen.without_obsolete_records(settings.schedule.is_some() || settings.bases_take_api_ids))
 }
 
 /// The first id from this one on that a new backup may have.
@@ -84,7 +88,7 @@ pub async fn ask(
 ) -> Result<bool, KeeperError> {
     let has_started = cluster.take(id).await?;
     if has_started {
-        info!(backup = id.0, "the keeper has taken a backup");
+        info!(backup = %id, "the keeper has taken a backup");
     } else if store.deletes() {
         // Somebody has taken a backup with a higher id meanwhile. The next look asks for one above.
         forget_scheduled(&**store, records, &RetryPolicy::default()).await?;
@@ -99,7 +103,7 @@ pub async fn report_schedule(
     settings: &KeeperSettings,
     now_ms: u64,
 ) -> Result<BackupSchedule, KeeperError> {
-    let seen = see(cluster, store).await?;
+    let seen = see(cluster, store, settings).await?;
     let read_back = ReadBack::load(&**store, &RetryPolicy::default()).await?;
     let schedule = settings.schedule.as_ref();
     Ok(BackupSchedule {

@@ -4,15 +4,18 @@
 use std::collections::BTreeSet;
 
 use skep_backup::RestoreError;
-use skep_backup::history::{Planner, Recorded, Search, TrimReport, trim};
+use skep_backup::history::{
+    Planner, RETURN_PERIOD_MS, Recorded, Search, TrimReport, trim, trim_stored_from,
+};
 use skep_backup::{
-    BackupError, BackupId, BackupStatus, Kept, RetryPolicy, ScheduledBackup, delete_backup,
-    forget_scheduled, list_backups, list_scheduled,
+    BackupError, BackupId, BackupStatus, Kept, RetentionScope, RetryPolicy, ScheduledBackup, Worth,
+    delete_backup, forget_scheduled, list_backups, list_scheduled,
 };
 use skep_blob::{BlobRef, BlobStore};
 use skep_config::BrokerConfig;
 
 use crate::error::SetupError;
+use crate::scheduler::moves::recent_move;
 use crate::scheduler::settings::KeeperSettings;
 
 /// How long the record of a deleted backup stays at least.
@@ -41,9 +44,20 @@ pub async fn decide(
         return Ok(Decided::default());
     }
     let search = Search::any(now_ms, RetryPolicy::default());
-    let backups = backups.iter().copied().cloned().collect();
-    let recorded = Recorded::with_backups(store, backups, &search.retry).await?;
-    Planner::new(store, recorded, search).expiry(&rules).await
+    let all = backups.iter().copied().cloned().collect();
+    let recorded = Recorded::with_backups(store, all, &search.retry).await?;
+    let mut decided = Planner::new(store, recorded, search).expiry(&rules).await?;
+    if !decided.superfluous.is_empty()
+        && let Some(moved_ms) = recent_move(store, now_ms).await?
+    {
+        let kept = backups.iter().filter_map(|status| Kept::new(status, false));
+        let earlier = kept.filter(|one| one.worth == Worth::Good && one.taken_at_ms < moved_ms);
+        let base = earlier.max_by_key(|one| one.taken_at_ms).map(|one| one.id);
+        let spared = decided.superfluous.extract_if(.., |id| Some(*id) == base);
+        decided.foreign.extend(spared);
+        decided.foreign.sort_unstable();
+    }
+    Ok(decided)
 }
 
 /// Removes what only deleted backups needed beside their chunks: their records, and the journal
@@ -60,9 +74,14 @@ pub async fn forget(
     // answer may hide a backup that has just begun.
     let mut forgotten = scheduled.to_vec();
     forgotten.pop();
+    let last_scheduled = scheduled.iter().rfind(|one| !one.backup_id.is_base());
+    // The first base backup marks where the archive of earlier releases ends.
+    let bases = scheduled.iter().filter(|one| one.backup_id.is_base());
+    let first_base = bases.min_by_key(|one| one.asked_at_ms);
     forgotten.retain(|record| {
         let is_old = record.asked_at_ms.saturating_add(RECORD_MS) < now_ms;
-        is_old && !left.contains(&record.backup_id)
+        let is_needed = [last_scheduled, first_base].contains(&Some(record));
+        is_old && !is_needed && !left.contains(&record.backup_id)
     });
     forget_scheduled(store, &forgotten, &retry).await?;
     if !settings.continuous {
@@ -71,8 +90,20 @@ pub async fn forget(
     // Within the window every moment can be restored, before it the backups that are left.
     let window_ms = settings.rules.window.map(|window| window.as_millis());
     let window_ms = window_ms.map(|ms| u64::try_from(ms).unwrap_or(u64::MAX));
-    let since_ms = window_ms.map_or(0, |window_ms| now_ms.saturating_sub(window_ms));
-    trim(store, since_ms, now_ms, &retry).await
+    let mut since_ms = window_ms.map_or(0, |window_ms| now_ms.saturating_sub(window_ms));
+    if since_ms > now_ms.saturating_sub(RETURN_PERIOD_MS) {
+        since_ms = since_ms.min(recent_move(store, now_ms).await?.unwrap_or(u64::MAX));
+    }
+    if settings.rules.scope != RetentionScope::Bases {
+        return trim(store, since_ms, now_ms, &retry).await;
+    }
+    let mut report = trim(store, 0, now_ms, &retry).await?;
+    if let Some(first) = first_base.filter(|first| first.asked_at_ms < since_ms) {
+        let own = trim_stored_from(store, first.asked_at_ms, since_ms, now_ms, &retry).await?;
+        report.segments += own.segments;
+        report.bytes += own.bytes;
+    }
+    Ok(report)
 }
 
 /// Why the rules could not be applied to a store.
@@ -83,7 +114,7 @@ pub enum RetentionError {
     Settings(#[from] SetupError),
     /// No rule is configured.
     #[error(
-        "no rule says which backups stay, so all do. Set one below zeebe.broker.data.backup.retention, such as window"
+        "no rule says which backups stay, so all do: zeebe.broker.data.backup.retention.window is none. Set a period, or another rule"
     )]
     NoRule,
     /// The store could not be read or written.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use skep_backup::RetentionRules;
+use skep_backup::{RetentionRules, RetentionScope};
 use skep_bpmn::timer::TimeZone;
 use skep_config::{BackupConfig, Recurrence};
 
@@ -20,8 +20,9 @@ pub struct KeeperSettings {
     pub rules: RetentionRules,
     /// Whether the partitions' logs are stored, which needs a backup to begin with.
     pub continuous: bool,
-    /// Whether the first backup has the id 0, and age alone replaces no base of a short archive.
-    pub spares_ids: bool,
+    /// Whether base backups get ids of the backup API, because the operator has asked for the
+    /// continuous backup and keeps the cluster at a feature level without other ids.
+    pub bases_take_api_ids: bool,
     /// Within which time everything stored is read back.
     pub verify_within: Option<Duration>,
     /// The time zone of the schedules, and of the days of the rules.
@@ -50,11 +51,16 @@ impl KeeperSettings {
                 daily: retention.daily as usize,
                 weekly: retention.weekly as usize,
                 monthly: retention.monthly as usize,
-                manual: retention.manual,
+                scope: match (retention.is_default, retention.manual) {
+                    (true, _) => RetentionScope::Bases,
+                    (false, false) => RetentionScope::Automatic,
+                    (false, true) => RetentionScope::All,
+                },
+                has_schedule: config.schedule.is_some(),
             },
             continuous: backup.continuous.is_some(),
             verify_within: config.verify_within,
-            spares_ids: config.spares_ids,
+            bases_take_api_ids: backup.bases_take_api_ids,
             zone,
         })
     }

@@ -10,6 +10,7 @@
 //! backups/{id:020}/verified-{ms:020}.json    it was read back and is sound, or damaged-…: it is not
 //! backups/{id:020}/index-damaged-{ms:020}.json     only its index is damaged
 //! backups/{id:020}/deleted.json              the backup is being, or has been, deleted
+//! backups/{id:020}.{base:010}/…              the same for a base backup
 //! gc/marks/{hash}[.index][.{generation}]     the chunk is condemned
 //! gc/lease/{holder}                          a collector is at work
 //! catalogue/{name}.json                      what is said of completed backups, for lists
@@ -161,7 +162,7 @@ impl BackupObject {
             .strip_prefix(BACKUPS)?
             .strip_prefix('/')?
             .split_once('/')?;
-        let id = BackupId(dir.parse().ok()?);
+        let id = parse_padded(dir)?;
         let object = match name {
             "manifest.json" => Self::Cluster,
             "deleted.json" => Self::Deleted,
@@ -184,7 +185,24 @@ impl BackupObject {
 }
 
 pub(crate) fn backup_dir(id: BackupId) -> String {
-    format!("{BACKUPS}/{:020}", id.0)
+    format!("{BACKUPS}/{}", padded(id))
+}
+
+/// An id in the name of an object.
+pub(crate) fn padded(id: BackupId) -> String {
+    match id.base {
+        0 => format!("{:020}", id.number),
+        base => format!("{:020}.{base:010}", id.number),
+    }
+}
+
+/// The inverse of [`padded`]. The caller compares the whole name, since digits may be missing.
+pub(crate) fn parse_padded(text: &str) -> Option<BackupId> {
+    let (number, base) = text.split_once('.').unwrap_or((text, "0"));
+    Some(BackupId {
+        number: number.parse().ok()?,
+        base: base.parse().ok()?,
+    })
 }
 
 #[cfg(test)]
@@ -216,8 +234,9 @@ mod tests {
                 index_damaged: false,
             }),
         ] {
-            let id = BackupId(u64::MAX);
-            assert_eq!(BackupObject::parse(&object.path(id)), Some((id, object)));
+            for id in [BackupId::new(u64::MAX), BackupId::new(0).next_base()] {
+                assert_eq!(BackupObject::parse(&object.path(id)), Some((id, object)));
+            }
         }
     }
 
@@ -241,6 +260,7 @@ mod tests {
             "backups/00000000000000000007/partition-1.json",
             "backups/00000000000000000007/partition-00001.json.tmp",
             "backups/00000000000000000007/x",
+            "backups/00000000000000000007.0000000000/manifest.json",
             "backupsx",
         ] {
             assert_eq!(BackupObject::parse(path), None, "{path}");

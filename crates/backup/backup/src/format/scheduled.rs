@@ -1,4 +1,4 @@
-//! Records of the backups that the schedule has taken.
+//! Records of the backups that the scheduler has taken: scheduled ones and base backups.
 //!
 //! A record is written *before* its backup is asked for, so whoever sees the backup also sees that
 //! it was scheduled. Its *name* has everything, so that one listing reads all of them. They lie
@@ -11,6 +11,7 @@ use skep_blob::{BlobStore, list_sorted};
 use crate::error::BackupError;
 use crate::format::document;
 use crate::format::document::Format;
+use crate::format::layout::{padded, parse_padded};
 use crate::ids::BackupId;
 use crate::limits::SCHEDULED_MAX;
 use crate::retry::RetryPolicy;
@@ -35,14 +36,14 @@ pub struct ScheduledBackup {
 impl ScheduledBackup {
     fn path(self) -> String {
         let (id, at) = (self.backup_id, self.asked_at_ms);
-        format!("{SCHEDULED}/{:020}-{at:020}.json", id.0)
+        format!("{SCHEDULED}/{}-{at:020}.json", padded(id))
     }
 
     fn parse(path: &str) -> Option<Self> {
         let name = path.rsplit('/').next()?.strip_suffix(".json")?;
         let (id, at) = name.split_once('-')?;
         let parsed = Self {
-            backup_id: BackupId(id.parse().ok()?),
+            backup_id: parse_padded(id)?,
             asked_at_ms: at.parse().ok()?,
         };
         (parsed.path() == path).then_some(parsed)
@@ -69,7 +70,9 @@ pub async fn list_scheduled(
     let records = listed
         .iter()
         .filter_map(|meta| ScheduledBackup::parse(&meta.path));
-    Ok(records.collect())
+    let mut records: Vec<_> = records.collect();
+    records.sort_unstable();
+    Ok(records)
 }
 
 /// Removes the records of deleted backups.
@@ -97,7 +100,7 @@ mod tests {
     async fn records_are_listed_by_id_until_they_are_removed() {
         let (store, retry) = (MemoryBlobStore::new(), RetryPolicy::never());
         let record = |id, asked_at_ms| ScheduledBackup {
-            backup_id: BackupId(id),
+            backup_id: BackupId::new(id),
             asked_at_ms,
         };
         for (id, at) in [(100, 5), (20, 7), (9, 1)] {
@@ -120,7 +123,7 @@ mod tests {
     async fn format_1_of_a_record_is_still_the_same() {
         let (store, retry) = (MemoryBlobStore::new(), RetryPolicy::never());
         let record = ScheduledBackup {
-            backup_id: BackupId(7),
+            backup_id: BackupId::new(7),
             asked_at_ms: 17,
         };
         note_scheduled(&store, record, &retry).await.unwrap();

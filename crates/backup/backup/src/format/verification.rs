@@ -83,11 +83,16 @@ mod tests {
                 sound,
                 index_damaged: false,
             };
-            record_verification(&store, BackupId(1), verification, &RetryPolicy::never())
-                .await
-                .unwrap();
+            record_verification(
+                &store,
+                BackupId::new(1),
+                verification,
+                &RetryPolicy::never(),
+            )
+            .await
+            .unwrap();
         }
-        let dir = backup_dir(BackupId(1));
+        let dir = backup_dir(BackupId::new(1));
         assert_eq!(
             store.paths(),
             [format!("{dir}/verified-00000000000000000009.json")]

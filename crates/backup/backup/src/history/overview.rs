@@ -43,7 +43,7 @@ impl Facts {
                 relation: relation(timeline.number, is_ancestor),
                 began_ms: Some(timeline.began_ms).filter(|began| *began > 0),
                 branch_ms: self.branch_ms(timeline).or(copied_ms.filter(|at| *at > 0)),
-                base_backup_id: timeline.origin.as_ref().map(|origin| origin.backup_id.0),
+                base_backup_id: timeline.origin.as_ref().map(|origin| origin.backup_id),
             });
             let last = history.last_of(&timeline.log).unwrap_or(timeline);
             let ended_ms = history
@@ -61,7 +61,7 @@ impl Facts {
                 .unwrap_or(current)
                 .number;
             overview.backups.push(BackupOverview {
-                backup_id: base.id.0,
+                backup_id: base.id,
                 timeline,
                 time_ms: base.time_ms,
                 purged_at_ms: base.purged_at_ms,
@@ -69,7 +69,7 @@ impl Facts {
                 damaged: base.damaged || matches!(self.checkpoints.get(&base.id), Some(Err(_))),
             });
         }
-        overview.latest_backup_id = self.latest().map(|base| base.id.0);
+        overview.latest_backup_id = self.latest().map(|base| base.id);
         Ok(overview)
     }
 

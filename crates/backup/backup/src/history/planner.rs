@@ -217,7 +217,7 @@ impl<'a> Planner<'a> {
         let base = self.read_backup(id).await?;
         base.check(self.search.partition_count, self.search.state_version_max)?;
         let overview = self.overview(u64::MAX).await?;
-        let listed = overview.backups.iter().find(|one| one.backup_id == id.0);
+        let listed = overview.backups.iter().find(|one| one.backup_id == id);
         let moment = Moment::of(base);
         // Trouble with other objects must not prevent the restore of an intact backup.
         let purge = self.solve(&|facts| facts.purge_before(id)).await;

@@ -16,8 +16,8 @@ use crate::ids::BackupId;
 use crate::inventory::status::{BackupState, BackupStatus};
 use crate::testkit::Bug;
 
-/// How long a restore in another place may still turn out to have been a test.
-const RETURN_PERIOD_MS: u64 = 7 * 24 * 3_600_000;
+/// How long a restore or a move to another place may still turn out to have been a test.
+pub const RETURN_PERIOD_MS: u64 = 7 * 24 * 3_600_000;
 
 /// Returns those of the given backups that no retention rule keeps.
 pub(crate) type Rules<'a> = dyn Fn(&[&BackupStatus]) -> Vec<BackupId> + Sync + 'a;

@@ -5,6 +5,7 @@
 //! longer fails. The last segment of a needed log stays, because the next leader continues there.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use futures::StreamExt;
@@ -49,6 +50,17 @@ pub async fn trim(
     now_ms: u64,
     retry: &RetryPolicy,
 ) -> Result<TrimReport, BackupError> {
+    trim_stored_from(store, 0, since_ms, now_ms, retry).await
+}
+
+/// The same, but segments that were stored before `from_ms` stay too.
+pub async fn trim_stored_from(
+    store: &dyn BlobStore,
+    from_ms: u64,
+    since_ms: u64,
+    now_ms: u64,
+    retry: &RetryPolicy,
+) -> Result<TrimReport, BackupError> {
     let mut report = TrimReport::default();
     if !store.deletes() {
         return Ok(report);
@@ -63,6 +75,7 @@ pub async fn trim(
     let before = held.map_or(before, |ms| {
         before.min(UNIX_EPOCH + Duration::from_millis(ms))
     });
+    let stored = UNIX_EPOCH + Duration::from_millis(from_ms)..before;
     let mut needed = Vec::new();
     for span in spans {
         let manifests = match span.after {
@@ -95,7 +108,7 @@ pub async fn trim(
         };
         // Names of segments begin with a digit.
         after = format!("{directory}/z").max(first.path.clone());
-        let expired = retry.run(|| list_expired(store, &journal, &needed, before));
+        let expired = retry.run(|| list_expired(store, &journal, &needed, &stored));
         for some in expired.await?.chunks(DELETED_AT_ONCE) {
             let paths: Vec<_> = some.iter().map(|meta| meta.path.clone()).collect();
             match retry.run(|| store.delete(&paths)).await {
@@ -114,7 +127,7 @@ async fn list_expired(
     store: &dyn BlobStore,
     journal: &JournalName,
     needed: &[Needed],
-    before: SystemTime,
+    stored: &Range<SystemTime>,
 ) -> Result<Vec<BlobMeta>, BlobError> {
     let directory = journal.directory();
     let mut listing = store.list_after(&directory, &format!("{directory}/0"));
@@ -137,11 +150,13 @@ async fn list_expired(
                     .is_none_or(|from| name.last >= *from)
         });
         let ends: Vec<Option<CutId>> = begun.map(|one| one.until).collect();
-        if ends.contains(&None) || meta.modified >= before || expired.len() >= SEGMENTS_TRIMMED_MAX
+        if ends.contains(&None)
+            || meta.modified >= stored.end
+            || expired.len() >= SEGMENTS_TRIMMED_MAX
         {
             break;
         }
-        if ends.iter().flatten().all(|until| passed >= *until) {
+        if meta.modified >= stored.start && ends.iter().flatten().all(|until| passed >= *until) {
             previous.push(meta);
         }
         passed = passed.max(name.cut);

@@ -12,7 +12,7 @@ use crate::history::Recorded;
 use crate::ids::BackupId;
 use crate::retry::RetryPolicy;
 
-/// The first id from `from` on that is not reserved; `None` if there is none.
+/// The first id of the same kind from `from` on that is not reserved; `None` if there is none.
 pub async fn first_unreserved(
     store: &dyn BlobStore,
     from: BackupId,
@@ -23,7 +23,8 @@ pub async fn first_unreserved(
         Err(error) if error.is_of_one_document() => Default::default(),
         bases => bases?,
     };
-    for id in (from.0..=BackupId::MAX.0).map(BackupId) {
+    let first = (from.number <= BackupId::MAX.number).then_some(from);
+    for id in std::iter::successors(first, |id| id.successor()) {
         if !bases.contains(&id) && !is_deleted(store, id, retry).await? {
             return Ok(Some(id));
         }
@@ -45,13 +46,13 @@ mod tests {
     #[tokio::test]
     async fn deleted_backups_and_bases_of_restores_reserve_ids() {
         let (store, retry) = (MemoryBlobStore::new(), RetryPolicy::never());
-        for id in [BackupId(2), BackupId::MAX] {
+        for id in [BackupId::new(2), BackupId::MAX] {
             let marker = BackupObject::Deleted.path(id);
             store.put(&marker, "{}".into()).await.unwrap();
         }
         let origin = Timeline {
             origin: Some(Origin {
-                backup_id: BackupId(3),
+                backup_id: BackupId::new(3),
                 cut: 0,
                 from: None,
                 partition_count: 1,
@@ -62,11 +63,11 @@ mod tests {
         for (from, first) in [
             (1, Some(1)),
             (2, Some(4)),
-            (BackupId::MAX.0, None),
+            (BackupId::MAX.number, None),
             (u64::MAX, None),
         ] {
-            let found = first_unreserved(&store, BackupId(from), &retry).await;
-            assert_eq!(found.unwrap(), first.map(BackupId));
+            let found = first_unreserved(&store, BackupId::new(from), &retry).await;
+            assert_eq!(found.unwrap(), first.map(BackupId::new));
         }
     }
 }

@@ -6,6 +6,7 @@
 //!   belong to all backups that refer to them ([`crate::maintenance::collect`]).
 //! - Backups that somebody has taken by hand are neither deleted nor counted, unless the rules say
 //!   so: an operator takes one before a risky change, and looks for it weeks later.
+//! - Base backups never take the place of scheduled ones, and the default rule deletes only them.
 //! - Deciding again after the deletion deletes nothing more.
 
 use std::collections::BTreeSet;
@@ -35,8 +36,23 @@ pub struct RetentionRules {
     pub weekly: usize,
     /// The same for months.
     pub monthly: usize,
-    /// Whether the rules are also for backups that were taken by hand.
-    pub manual: bool,
+    /// The backups that the rules apply to.
+    pub scope: RetentionScope,
+    /// Whether there is a schedule. The rules then keep its backups as if there were no base
+    /// backups.
+    pub has_schedule: bool,
+}
+
+/// The backups that retention may delete.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum RetentionScope {
+    /// Base backups: nobody has chosen a rule.
+    Bases,
+    /// Scheduled backups too.
+    #[default]
+    Automatic,
+    /// Also those that were taken by hand.
+    All,
 }
 
 /// What the rules need to know of a backup.
@@ -100,25 +116,33 @@ impl RetentionRules {
 
     /// The backups to delete, by ascending id. Hours and days are those of `zone`.
     pub fn superfluous(&self, all: &[Kept], now_ms: u64, zone: &TimeZone) -> Vec<BackupId> {
+        let age = order_of_age(all);
         let good = all.iter().filter(|backup| backup.worth == Worth::Good);
-        let Some(latest_good) = good.map(|backup| backup.id).max() else {
+        let Some(latest_good) = good.map(&age).max() else {
             return Vec::new();
         };
         if !self.are_given() {
             return Vec::new();
         }
         let mut concerned: Vec<Kept> = all.to_vec();
-        concerned.retain(|backup| self.manual || backup.scheduled);
-        concerned.sort_by_key(|backup| std::cmp::Reverse(backup.id));
-        let at_least = |worth: Worth| {
-            let mut these = concerned.clone();
-            these.retain(|backup| backup.worth >= worth);
-            these
-        };
+        concerned.retain(|backup| match self.scope {
+            RetentionScope::Bases => backup.id.is_base(),
+            RetentionScope::Automatic => backup.id.is_base() || backup.scheduled,
+            RetentionScope::All => true,
+        });
+        concerned.sort_by_key(|backup| std::cmp::Reverse(age(backup)));
+        let mut kept = BTreeSet::new();
         // A damaged backup never takes the place of a good one. It has a place of its own, because
         // it may be the only one of its time, and be repaired.
-        let mut kept = self.kept(&at_least(Worth::Good), now_ms, zone);
-        kept.extend(self.kept(&at_least(Worth::Damaged), now_ms, zone));
+        for worth in [Worth::Good, Worth::Damaged] {
+            let mut these = concerned.clone();
+            these.retain(|backup| backup.worth >= worth);
+            kept.extend(self.kept(&these, now_ms, zone));
+            if self.has_schedule || self.scope == RetentionScope::All {
+                these.retain(|backup| !backup.id.is_base());
+                kept.extend(self.kept(&these, now_ms, zone));
+            }
+        }
         let is_superfluous = |backup: &Kept| match backup.worth {
             Worth::Unknown => false,
             Worth::Failed => {
@@ -129,7 +153,7 @@ impl RetentionRules {
         };
         let superfluous = concerned
             .iter()
-            .filter(|backup| backup.id < latest_good && is_superfluous(backup));
+            .filter(|backup| age(backup) < latest_good && is_superfluous(backup));
         let mut superfluous: Vec<BackupId> = superfluous.map(|backup| backup.id).collect();
         superfluous.sort();
         superfluous
@@ -170,6 +194,15 @@ impl RetentionRules {
         }
         kept
     }
+}
+
+/// A key that sorts backups from the oldest to the newest: their id, except for base backups that
+/// followed a deleted id before the ids were reset.
+fn order_of_age(all: &[Kept]) -> impl Fn(&Kept) -> (bool, BackupId) {
+    let newest = all.iter().max_by_key(|one| (one.taken_at_ms, one.id));
+    let of_api = all.iter().filter_map(|one| one.id.of_api());
+    let highest = of_api.chain(newest.map(|one| one.id.number)).max();
+    move |backup| (Some(backup.id.number) <= highest, backup.id)
 }
 
 /// A date, and the number of the hour since 1970. Numbered like this, both hours in which the clock

@@ -132,58 +132,58 @@ mod tests {
     fn second_backup_reads_only_writes_since_the_first_began() {
         let mut notes = WriteNotes::new(1_000);
         write(&mut notes, "1", &[b"a"]);
-        assert!(notes.begin(BackupId(1), b"1").is_none());
+        assert!(notes.begin(BackupId::new(1), b"1").is_none());
         write(&mut notes, "2", &[b"d", b"e"]);
-        notes.completed(BackupId(1), index(&["a", "c", "m"]));
+        notes.completed(BackupId::new(1), index(&["a", "c", "m"]));
         assert_eq!(dirty(&notes), [1]);
     }
 
     #[test]
     fn too_many_writes_during_the_first_backup_force_a_full_read() {
         let mut notes = WriteNotes::new(100);
-        notes.begin(BackupId(1), b"");
+        notes.begin(BackupId::new(1), b"");
         write(&mut notes, "1", &[&[b'd'; 100]]);
-        notes.completed(BackupId(1), index(&["a", "c", "m"]));
+        notes.completed(BackupId::new(1), index(&["a", "c", "m"]));
         assert_eq!(dirty(&notes), [0, 1, 2]);
     }
 
     #[test]
     fn late_upload_makes_the_next_backup_read_everything() {
         let mut notes = WriteNotes::new(1_000);
-        notes.begin(BackupId(1), b"");
-        notes.completed(BackupId(1), index(&["a", "m"]));
+        notes.begin(BackupId::new(1), b"");
+        notes.completed(BackupId::new(1), index(&["a", "m"]));
         write(&mut notes, "2", &[b"n"]);
-        let base = notes.begin(BackupId(2), b"1").unwrap();
+        let base = notes.begin(BackupId::new(2), b"1").unwrap();
         assert_eq!(base.dirty.dirty_count(), 1, "of the base all is known");
-        notes.completed(BackupId(2), index(&["a", "m"]));
+        notes.completed(BackupId::new(2), index(&["a", "m"]));
         assert_eq!(dirty(&notes), [0, 1]);
     }
 
     #[test]
     fn a_backup_does_not_build_on_a_later_one_nor_replace_it() {
         let mut notes = WriteNotes::new(1_000);
-        notes.begin(BackupId(1), b"");
+        notes.begin(BackupId::new(1), b"");
         write(&mut notes, "1", &[b"b"]);
-        notes.begin(BackupId(2), b"1");
-        notes.completed(BackupId(2), index(&["a", "m"]));
+        notes.begin(BackupId::new(2), b"1");
+        notes.completed(BackupId::new(2), index(&["a", "m"]));
         write(&mut notes, "2", &[b"n"]);
-        assert!(notes.begin(BackupId(1), b"").is_none());
-        notes.completed(BackupId(1), index(&["a", "c", "m"]));
+        assert!(notes.begin(BackupId::new(1), b"").is_none());
+        notes.completed(BackupId::new(1), index(&["a", "c", "m"]));
         assert_eq!(dirty(&notes), [1]);
         assert_eq!(
-            notes.begin(BackupId(3), b"2").unwrap().backup_id,
-            BackupId(2)
+            notes.begin(BackupId::new(3), b"2").unwrap().backup_id,
+            BackupId::new(2)
         );
     }
 
     #[test]
     fn an_upload_that_failed_leaves_the_base_as_it_was() {
         let mut notes = WriteNotes::new(1_000);
-        notes.begin(BackupId(1), b"");
-        notes.completed(BackupId(1), index(&["a", "m"]));
-        notes.begin(BackupId(2), b"");
+        notes.begin(BackupId::new(1), b"");
+        notes.completed(BackupId::new(1), index(&["a", "m"]));
+        notes.begin(BackupId::new(2), b"");
         write(&mut notes, "1", &[b"n"]);
-        notes.ended(BackupId(2));
+        notes.ended(BackupId::new(2));
         assert_eq!(dirty(&notes), [1]);
         assert!(notes.since.is_empty());
     }

@@ -50,7 +50,7 @@ async fn second_backup_uploads_only_changed_chunks() {
     dirty.mark(&key(100));
     let mut second = request(2, 1, &content(all));
     second.base = Base::Given(BaseBackup {
-        backup_id: BackupId(1),
+        backup_id: BackupId::new(1),
         dirty: Arc::new(dirty),
     });
     let draft = upload_chunks(&store, &second, &options()).await.unwrap();
@@ -83,7 +83,7 @@ async fn a_base_that_was_deleted_with_its_chunks_does_not_matter() {
     store.delete(&paths).await.unwrap();
     let mut second = request(2, 1, &all);
     second.base = Base::Given(BaseBackup {
-        backup_id: BackupId(1),
+        backup_id: BackupId::new(1),
         dirty: Arc::new(DirtyChunks::clean(index)),
     });
     let manifest = back_up_one(&store, &second).await.unwrap();
@@ -358,7 +358,7 @@ async fn all_parts_of_a_sample_together_read_every_chunk_once() {
     for part in 1..=3 {
         let sample = Sample::new(part, 3).unwrap();
         let (progress, retry) = (Counted::default(), RetryPolicy::never());
-        let report = verify_backup(&store, BackupId(1), sample, &progress, 2, &retry)
+        let report = verify_backup(&store, BackupId::new(1), sample, &progress, 2, &retry)
             .await
             .unwrap();
         assert_eq!(*progress.begun.lock().unwrap(), report.chunks_checked);
@@ -379,7 +379,7 @@ async fn a_deletion_that_fails_at_any_call_is_finished_by_the_next() {
         let fault = Fault::LoseAnswer;
         let faulty = Arc::new(FaultyBlobStore::new(inner.clone(), Plan::Nth(call, fault)));
         let retry = RetryPolicy::never();
-        let first = delete_backup(faulty.as_ref(), BackupId(1), &retry).await;
+        let first = delete_backup(faulty.as_ref(), BackupId::new(1), &retry).await;
         let state = status(&inner, 1, 2_000).await.state;
         assert!(
             matches!(state, BackupState::Completed | BackupState::DoesNotExist),
@@ -388,7 +388,7 @@ async fn a_deletion_that_fails_at_any_call_is_finished_by_the_next() {
         if state == BackupState::Completed {
             assert!(verify(&inner, 1).await.unwrap().is_sound());
         }
-        delete_backup(inner.as_ref(), BackupId(1), &retry)
+        delete_backup(inner.as_ref(), BackupId::new(1), &retry)
             .await
             .unwrap();
         assert_eq!(
@@ -415,14 +415,14 @@ async fn an_upload_cannot_bring_a_deleted_backup_back() {
     let draft = upload_chunks(&store, &request(1, 1, &part), &options())
         .await
         .unwrap();
-    delete_backup(store.as_ref(), BackupId(1), &RetryPolicy::never())
+    delete_backup(store.as_ref(), BackupId::new(1), &RetryPolicy::never())
         .await
         .unwrap();
     let late = publish(&store, draft, &options(), &Cancel::new()).await;
     assert!(matches!(late, Err(BackupError::Deleted { .. })));
     let again = upload_chunks(&store, &request(1, 1, &part), &options()).await;
     assert!(matches!(again, Err(BackupError::Deleted { .. })));
-    delete_backup(store.as_ref(), BackupId(99), &RetryPolicy::never())
+    delete_backup(store.as_ref(), BackupId::new(99), &RetryPolicy::never())
         .await
         .unwrap();
     back_up_one(&store, &request(99, 1, &part))

@@ -47,7 +47,7 @@ async fn two_backups() -> (Arc<MemoryBlobStore>, BlobRef) {
     back_up(&store, 2, &[content(all), content(Pairs::new())])
         .await
         .unwrap();
-    delete_backup(store.as_ref(), BackupId(1), &RetryPolicy::never())
+    delete_backup(store.as_ref(), BackupId::new(1), &RetryPolicy::never())
         .await
         .unwrap();
     memory.advance(7 * HOUR);
@@ -222,7 +222,7 @@ async fn make_room(store: &BlobRef, failed: &[u64]) -> Option<CollectReport> {
         retry: RetryPolicy::never(),
         cancel: Cancel::new(),
     };
-    let failed = failed.iter().copied().map(BackupId).collect();
+    let failed = failed.iter().copied().map(BackupId::new).collect();
     let freed = collect::make_room(store.as_ref(), &options, &failed);
     freed.await.unwrap()
 }
@@ -274,7 +274,7 @@ async fn a_store_that_takes_nothing_can_be_emptied() {
         .unwrap();
     let full = Plan::Every(Op::Put, Fault::Refuse(skep_blob::BlobErrorKind::Other));
     let full: BlobRef = Arc::new(FaultyBlobStore::new(memory.clone(), full));
-    delete_backup(full.as_ref(), BackupId(1), &RetryPolicy::never())
+    delete_backup(full.as_ref(), BackupId::new(1), &RetryPolicy::never())
         .await
         .unwrap();
     assert_eq!(
@@ -315,7 +315,7 @@ async fn keys_that_may_only_add_are_enough_to_take_a_backup() {
     let parts = [content(pairs(1, 9)), content(Pairs::new())];
     back_up(&adds, 1, &parts).await.unwrap();
     assert!(verify(&adds, 1).await.unwrap().is_sound());
-    let deleted = delete_backup(adds.as_ref(), BackupId(1), &RetryPolicy::never()).await;
+    let deleted = delete_backup(adds.as_ref(), BackupId::new(1), &RetryPolicy::never()).await;
     assert!(deleted.is_err());
     let shown = status(&adds, 1, 2_000).await;
     assert_eq!(shown.state, BackupState::Completed, "it is not hidden");

@@ -21,7 +21,7 @@ async fn copy(from: &BlobRef, to: &BlobRef, backup: u64) -> Result<CopyReport, C
         now_ms: 1_000,
         retry: RetryPolicy::never(),
     };
-    copy_backup(from, to, BackupId(backup), &Silent, &options).await
+    copy_backup(from, to, BackupId::new(backup), &Silent, &options).await
 }
 
 /// A store with one backup, and its content.
@@ -119,7 +119,7 @@ async fn a_chunk_that_was_to_be_deleted_is_kept_for_the_copy() {
         collect(to.as_ref(), &options).await.unwrap()
     };
     copy(&from, &to, 1).await.unwrap();
-    delete_backup(to.as_ref(), BackupId(1), &RetryPolicy::never())
+    delete_backup(to.as_ref(), BackupId::new(1), &RetryPolicy::never())
         .await
         .unwrap();
     memory.advance(7 * HOUR);

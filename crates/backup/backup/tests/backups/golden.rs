@@ -130,7 +130,7 @@ async fn format_1_is_still_written_the_same_way() {
     {
         assert_eq!(store.get(&path).await.unwrap(), expected, "{path}");
     }
-    let written = read_backup(store.as_ref(), BackupId(7), &RetryPolicy::never())
+    let written = read_backup(store.as_ref(), BackupId::new(7), &RetryPolicy::never())
         .await
         .unwrap();
     let hashes: Vec<String> = written
@@ -161,14 +161,14 @@ async fn patched() -> Arc<MemoryBlobStore> {
     dirty.mark(&key(7));
     let mut request = request(8, 1, &changed());
     request.base = Base::Given(BaseBackup {
-        backup_id: BackupId(7),
+        backup_id: BackupId::new(7),
         dirty: Arc::new(dirty),
     });
     back_up_one(&store, &request).await.unwrap();
     back_up_one(&store, &support::request(8, 2, &second))
         .await
         .unwrap();
-    complete_backup(store.as_ref(), BackupId(8), &RetryPolicy::never())
+    complete_backup(store.as_ref(), BackupId::new(8), &RetryPolicy::never())
         .await
         .unwrap();
     memory
@@ -206,7 +206,7 @@ async fn store_of_format_1_is_still_read() {
         index_damaged: false,
     };
     let retry = RetryPolicy::never();
-    record_verification(&*written, BackupId(7), verification, &retry)
+    record_verification(&*written, BackupId::new(7), verification, &retry)
         .await
         .unwrap();
     let owner = StoreOwner {

@@ -183,7 +183,7 @@ async fn an_archive_that_never_begins_becomes_a_gap() {
 /// Begins a cluster of four partitions at a cut, which has two more cuts.
 async fn restore(store: &BlobRef, cut: i64, begins: [(u64, i64); 4]) {
     let origin = Origin {
-        backup_id: BackupId(7),
+        backup_id: BackupId::new(7),
         cut,
         from: Some(CLUSTER.to_owned()),
         partition_count: 4,
@@ -239,7 +239,7 @@ async fn a_copy_has_the_archives_of_added_partitions() {
         now_ms: 1_000,
         retry: RetryPolicy::never(),
     };
-    let copied = copy_backup(&from, &to, BackupId(7), &support::Silent, &options);
+    let copied = copy_backup(&from, &to, BackupId::new(7), &support::Silent, &options);
     copied.await.unwrap();
     let moment = find(&to, Wanted::Newest).await;
     assert_eq!(batches(&to, &moment).await, [5, 5, 5, 2]);
@@ -269,7 +269,7 @@ async fn a_backup_has_the_partitions_that_the_first_counts() {
         (2, 3, 3, Completed),
     ] {
         back_up_part(&store, backup, partition, count).await;
-        let id = BackupId(backup);
+        let id = BackupId::new(backup);
         for present in [2, 4] {
             let status = read_status(&*store, id, present, 0, &RetryPolicy::never()).await;
             assert_eq!(status.unwrap().state, expected, "{backup} {partition}");

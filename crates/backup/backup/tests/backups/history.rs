@@ -73,7 +73,7 @@ async fn expiry(store: &BlobRef) -> [Vec<u64>; 2] {
             .collect()
     };
     let expiry = planner(store).await.expiry(&rules).await.unwrap();
-    [expiry.superfluous, expiry.foreign].map(|ids| ids.iter().map(|id| id.0).collect())
+    [expiry.superfluous, expiry.foreign].map(|ids| ids.iter().map(|id| id.number).collect())
 }
 
 #[tokio::test]
@@ -170,7 +170,10 @@ async fn the_recorded_order_decides_what_is_newest_whatever_the_clocks_say() {
     branched(&store, 13_000, 29_000).await;
     begin(&store, Timeline::new(Cause::Undo, CLUSTER, 20_000)).await;
     assert_eq!(point(&store, Wanted::Newest, None).await, Ok((3, 19_000)));
-    assert_eq!(planner(&store).await.latest_backup(), Some(BackupId(7)));
+    assert_eq!(
+        planner(&store).await.latest_backup(),
+        Some(BackupId::new(7))
+    );
     let notes = planner(&store).await.newest().await.unwrap().notes;
     assert!(
         notes[0]
@@ -285,7 +288,7 @@ async fn a_restore_names_the_other_side_of_a_purge() {
     let mut planner = planner(&store).await;
     for plan in [
         planner.newest().await,
-        planner.plan_backup(BackupId(20)).await,
+        planner.plan_backup(BackupId::new(20)).await,
     ] {
         let notes = plan.unwrap().notes;
         let hint = "before the purge, use --timeline=1 --to=1970-01-01T05:00:00Z";

@@ -37,7 +37,7 @@ async fn back_up_index(store: &BlobRef, request: &UploadRequest) -> UploadDraft 
     assert_eq!(published.await.unwrap(), draft.manifest);
     let other = content(Pairs::new());
     let backup = request.identity.backup_id;
-    let other = support::request(backup.0, 2, &other);
+    let other = support::request(backup.number, 2, &other);
     back_up_one(store, &other).await.unwrap();
     let retry = RetryPolicy::never();
     complete_backup(store.as_ref(), backup, &retry)
@@ -100,7 +100,7 @@ async fn files_are_stored_once_and_kept_while_a_backup_has_them() {
     );
 
     let retry = RetryPolicy::never();
-    delete_backup(store.as_ref(), BackupId(1), &retry)
+    delete_backup(store.as_ref(), BackupId::new(1), &retry)
         .await
         .unwrap();
     let mut deleted = 0;
@@ -142,7 +142,7 @@ async fn damage_to_the_index_is_found_and_mended_by_the_next_backup() {
     assert_eq!(damages[0].path, path);
     let damaged = restored(&store, &first.manifest).await;
     assert!(matches!(damaged, Err(RestoreError::ChunkDamaged { .. })));
-    let (backup, retry) = (BackupId(1), RetryPolicy::never());
+    let (backup, retry) = (BackupId::new(1), RetryPolicy::never());
     let repair = async || {
         repair_backup(&store, backup, &damages, "a", &retry)
             .await
@@ -341,7 +341,13 @@ async fn shared_damage_is_recorded_for_all_and_cleared_by_repair() {
 async fn index_damage_and_slow_clocks_do_not_hide_state_damage() {
     let shared = Shared::new().await;
     let (store, retry) = (&*shared.store, &RetryPolicy::never());
-    let sound = record_finding(store, BackupId(1), Finding::Complete(&[]), 1 << 41, retry);
+    let sound = record_finding(
+        store,
+        BackupId::new(1),
+        Finding::Complete(&[]),
+        1 << 41,
+        retry,
+    );
     sound.await.unwrap();
     let mut scrubbed = ReadBack::default();
     scrubbed.note(&(0..PARTS).collect(), 1 << 40);

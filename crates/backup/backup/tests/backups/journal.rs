@@ -197,7 +197,7 @@ pub async fn back_up_pairs(
         support::back_up_one(store, &request).await.unwrap();
     }
     let retry = RetryPolicy::never();
-    complete_backup(&**store, BackupId(id), &retry)
+    complete_backup(&**store, BackupId::new(id), &retry)
         .await
         .unwrap();
 }
@@ -367,10 +367,10 @@ async fn the_base_lies_before_the_cut_in_every_partition() {
     let moment = find(&store, Wanted::Newest).await.unwrap();
     assert_eq!(
         (moment.base.cluster.backup_id, moment.cut),
-        (BackupId(8), None)
+        (BackupId::new(8), None)
     );
     let earlier = find(&store, at(13_000)).await.unwrap();
-    assert_eq!(earlier.base.cluster.backup_id, BackupId(7));
+    assert_eq!(earlier.base.cluster.backup_id, BackupId::new(7));
     assert_eq!(earlier.cut, Some(CutId(13_000)));
 }
 
@@ -418,7 +418,7 @@ pub fn restored(epoch: u64, position: i64) -> [Log; 2] {
 
 pub fn origin(timeline: &str, began_ms: u64, cut: i64, from: &str) -> Timeline {
     let origin = Some(Origin {
-        backup_id: BackupId(7),
+        backup_id: BackupId::new(7),
         cut,
         from: (!from.is_empty()).then(|| from.to_owned()),
         partition_count: 0,

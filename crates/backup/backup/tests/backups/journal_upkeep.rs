@@ -42,7 +42,9 @@ async fn trimming_keeps_what_moments_of_kept_backups_need() {
         "the first backup is too young"
     );
     // From the second one on, everything is kept, and a day before.
-    delete_backup(&*store, BackupId(2), &retry).await.unwrap();
+    delete_backup(&*store, BackupId::new(2), &retry)
+        .await
+        .unwrap();
     // An exporter's hold counts until it lapses.
     let path = "export-holds/0000003600000.json";
     let version_1 = &include_bytes!("../../../../../testdata/golden/export-hold-v1.json")[..];
@@ -113,7 +115,7 @@ async fn a_copied_backup_goes_on_with_its_journal() {
             now_ms: 1_000,
             retry: RetryPolicy::never(),
         };
-        copy_backup(&from, &to, BackupId(7), &support::Silent, &options)
+        copy_backup(&from, &to, BackupId::new(7), &support::Silent, &options)
             .await
             .unwrap()
     };
@@ -236,14 +238,14 @@ async fn gaps_of_copies(holds: bool) -> (u64, usize) {
     let mut logs = [Log::new(1), Log::new(2)];
     logs.iter_mut().for_each(|log| log.lead(1));
     for hours in 1..=21 {
-        let (now_ms, id) = (hours * hour_ms, BackupId(hours));
+        let (now_ms, id) = (hours * hour_ms, BackupId::new(hours));
         memory.advance(Duration::from_millis(hour_ms));
         for log in &mut logs {
             log.work(now_ms as i64, now_ms as i64);
             log.store(&from, CLUSTER, &[(hours, hours + 1)]).await;
         }
         back_up(&from, hours, CLUSTER, logs.each_ref(), [hours; 2]).await;
-        delete_backup(&*from, BackupId(hours - 1), &retry)
+        delete_backup(&*from, BackupId::new(hours - 1), &retry)
             .await
             .unwrap();
         trim(&*from, now_ms, now_ms, &retry).await.unwrap();
@@ -290,7 +292,7 @@ async fn a_copy_fills_earlier_timelines_and_passes_old_damage() {
         retry,
     };
     let copy = async |id| {
-        copy_backup(&from, &to, BackupId(id), &support::Silent, &options)
+        copy_backup(&from, &to, BackupId::new(id), &support::Silent, &options)
             .await
             .unwrap()
     };

@@ -94,7 +94,7 @@ async fn upload_of_a_deleted_backup_ends_soon() {
     let mut hours = 0;
     let result = slow_backup(async |store, _| {
         hours += 1;
-        delete_backup(&**store, BackupId(1), &RetryPolicy::never())
+        delete_backup(&**store, BackupId::new(1), &RetryPolicy::never())
             .await
             .unwrap();
     });

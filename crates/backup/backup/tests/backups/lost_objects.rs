@@ -60,7 +60,7 @@ async fn complete(store: &BlobRef, backup: u64) {
     back_up_one(store, &request(backup, 2, &nothing))
         .await
         .unwrap();
-    complete_backup(store.as_ref(), BackupId(backup), &RetryPolicy::never())
+    complete_backup(store.as_ref(), BackupId::new(backup), &RetryPolicy::never())
         .await
         .unwrap();
 }
@@ -75,9 +75,15 @@ async fn verify_and_condemn(store: &BlobRef, backup: u64) -> Vec<Damage> {
 }
 
 async fn repair(store: &BlobRef, backup: u64, damages: &[Damage]) -> RepairReport {
-    repair_backup(store, BackupId(backup), damages, "a", &RetryPolicy::never())
-        .await
-        .unwrap()
+    repair_backup(
+        store,
+        BackupId::new(backup),
+        damages,
+        "a",
+        &RetryPolicy::never(),
+    )
+    .await
+    .unwrap()
 }
 
 /// Two backups; the second one has chunks that are stored whole, and one patch.
@@ -365,7 +371,7 @@ async fn repair_failing_at_any_call_is_finished_by_the_next_one() {
             let plan = Plan::Nth(call, fault.clone());
             let faulty: BlobRef = Arc::new(FaultyBlobStore::new(inner.clone(), plan));
             let retry = RetryPolicy::never();
-            let first = repair_backup(&faulty, BackupId(2), &damages, "b", &retry).await;
+            let first = repair_backup(&faulty, BackupId::new(2), &damages, "b", &retry).await;
             let state = status(&inner, 2, 2_000).await.state;
             assert_eq!(state, BackupState::Completed, "call {call}");
             let left = verify(&inner, 2).await.unwrap().damages;
@@ -386,7 +392,7 @@ async fn damaged_cluster_manifest_is_rebuilt_from_partition_manifests() {
     let store = store();
     two_backups(&store).await;
     let retry = RetryPolicy::never();
-    let repair = || repair_cluster_manifest(store.as_ref(), BackupId(2), &retry);
+    let repair = || repair_cluster_manifest(store.as_ref(), BackupId::new(2), &retry);
     assert!(!repair().await.unwrap());
     let path = format!("backups/{:020}/manifest.json", 2);
     let sound = store.get(&path).await.unwrap();

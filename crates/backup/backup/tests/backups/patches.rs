@@ -21,7 +21,7 @@ fn memory() -> (Arc<MemoryBlobStore>, BlobRef) {
 
 async fn delete(store: &BlobRef, backup: u64) {
     let retry = RetryPolicy::never();
-    delete_backup(store.as_ref(), BackupId(backup), &retry)
+    delete_backup(store.as_ref(), BackupId::new(backup), &retry)
         .await
         .unwrap();
 }
@@ -234,7 +234,7 @@ async fn base_after_a_restart_is_the_clusters_newest_complete_backup() {
             let base = newest_base(store.as_ref(), &identity, &retry)
                 .await
                 .unwrap();
-            base.map(|base| base.backup_id.0)
+            base.map(|base| base.backup_id)
         }
     };
     assert_eq!(newest(9, "test").await, None);
@@ -245,11 +245,15 @@ async fn base_after_a_restart_is_the_clusters_newest_complete_backup() {
     upload_chunks(&store, &request(4, 1, &content(pairs(1, 60))), &options())
         .await
         .unwrap();
-    assert_eq!(newest(9, "test").await, Some(3));
-    assert_eq!(newest(3, "test").await, Some(2), "not itself");
+    assert_eq!(newest(9, "test").await, Some(BackupId::new(3)));
+    assert_eq!(
+        newest(3, "test").await,
+        Some(BackupId::new(2)),
+        "not itself"
+    );
     assert_eq!(newest(9, "another").await, None);
     delete(&store, 3).await;
-    assert_eq!(newest(9, "test").await, Some(2));
+    assert_eq!(newest(9, "test").await, Some(BackupId::new(2)));
 }
 
 #[tokio::test]
@@ -327,7 +331,7 @@ async fn verify_and_restore_name_the_damaged_patch_or_base() {
     back_up_one(&store, &request(2, 2, &content(Pairs::new())))
         .await
         .unwrap();
-    complete_backup(store.as_ref(), BackupId(2), &RetryPolicy::never())
+    complete_backup(store.as_ref(), BackupId::new(2), &RetryPolicy::never())
         .await
         .unwrap();
     assert!(verify(&store, 2).await.unwrap().is_sound());

@@ -18,7 +18,7 @@ fn all_parts() -> BTreeSet<usize> {
 }
 
 async fn read(store: &BlobRef, backups: &[u64], parts: &BTreeSet<usize>) -> PartsRead {
-    let backups: Vec<BackupId> = backups.iter().copied().map(BackupId).collect();
+    let backups: Vec<BackupId> = backups.iter().copied().map(BackupId::new).collect();
     let retry = RetryPolicy::never();
     let read = read_parts(store, &backups, parts, u64::MAX, &retry);
     read.await.unwrap()
@@ -78,7 +78,7 @@ async fn damage_is_found_in_its_part_for_each_backup_with_it() {
         let read = read(&store, &[1, 2, 3], &parts).await;
         for (backup, damages) in read.damages {
             // A verification of the whole backup says the same.
-            let verified = verify(&store, backup.0).await.unwrap().damages;
+            let verified = verify(&store, backup.number).await.unwrap().damages;
             assert!(damages.iter().all(|damage| verified.contains(damage)));
             found.extend(damages.into_iter().map(|damage| damage.path));
         }
@@ -91,7 +91,7 @@ async fn a_deleted_backup_is_not_damaged() {
     let memory = Arc::new(MemoryBlobStore::new());
     let store: BlobRef = memory.clone();
     three(&store).await;
-    delete_backup(&*store, BackupId(2), &RetryPolicy::never())
+    delete_backup(&*store, BackupId::new(2), &RetryPolicy::never())
         .await
         .unwrap();
     let found = read(&store, &[1, 2, 3, 4], &all_parts()).await;
@@ -106,7 +106,7 @@ async fn an_unreadable_manifest_is_named_with_its_backup() {
     let path = "backups/00000000000000000002/partition-00001.json";
     memory.put(path, "{}".into()).await.unwrap();
     let found = read(&store, &[1, 2, 3], &all_parts()).await;
-    let unreadable: Vec<u64> = found.unreadable.keys().map(|id| id.0).collect();
+    let unreadable: Vec<u64> = found.unreadable.keys().map(|id| id.number).collect();
     assert_eq!(unreadable, [2]);
 }
 
@@ -137,7 +137,7 @@ async fn a_backup_is_verified_once_all_parts_were_read() {
         .verification(&status(&store, 1, at_ms).await, period)
         .unwrap();
     assert_eq!((verification.at_ms, verification.sound), (HOUR_MS, true));
-    record_verification(&*store, BackupId(1), verification, &retry)
+    record_verification(&*store, BackupId::new(1), verification, &retry)
         .await
         .unwrap();
     assert_eq!(

@@ -125,7 +125,7 @@ async fn more_than_a_thousand_objects_are_listed_in_order_of_ids() {
     let found = list_backups(store.as_ref(), 2, 2_000, &never())
         .await
         .unwrap();
-    let ids: Vec<u64> = found.iter().map(|status| status.backup_id.0).collect();
+    let ids: Vec<u64> = found.iter().map(|status| status.backup_id.number).collect();
     assert_eq!(ids, (1..=600).collect::<Vec<_>>());
 }
 
@@ -168,7 +168,7 @@ async fn damaged_manifest_fails_its_backup_and_hides_no_other() {
         .put(&format!("backups/{:020}/manifest.json", 1), "{}".into())
         .await
         .unwrap();
-    let e = read_status(store.as_ref(), BackupId(1), 2, 2_000, &never())
+    let e = read_status(store.as_ref(), BackupId::new(1), 2, 2_000, &never())
         .await
         .unwrap_err();
     assert!(matches!(e, BackupError::Damaged { .. }));
@@ -229,7 +229,14 @@ async fn every_reason_not_to_restore_has_its_own_error() {
         .unwrap();
     let retry = never();
     let with = |count, version| {
-        find_restorable(store.as_ref(), BackupId(5), count, version, 2_000, &retry)
+        find_restorable(
+            store.as_ref(),
+            BackupId::new(5),
+            count,
+            version,
+            2_000,
+            &retry,
+        )
     };
     let e = with(1, 1).await.unwrap_err();
     assert_eq!(e.exit_code(), 14);
@@ -309,11 +316,11 @@ async fn backup_lacking_only_its_cluster_manifest_can_be_verified() {
     let store = store();
     complete_part(&store, 1, 1).await;
     let once = never();
-    let verify = || verify_backup(&store, BackupId(1), Sample::ALL, &Silent, 1, &once);
+    let verify = || verify_backup(&store, BackupId::new(1), Sample::ALL, &Silent, 1, &once);
     let e = verify().await.unwrap_err();
     assert!(matches!(e, BackupError::NotFound { .. }), "{e}");
     complete_part(&store, 1, 2).await;
-    let status = read_status(store.as_ref(), BackupId(1), 2, 2_000, &never()).await;
+    let status = read_status(store.as_ref(), BackupId::new(1), 2, 2_000, &never()).await;
     assert_eq!(status.unwrap().state, BackupState::Completed);
     let report = verify().await.unwrap();
     assert!(report.is_sound() && report.partitions == 2, "{report:?}");
@@ -326,7 +333,7 @@ async fn partitions_of_different_clusters_do_not_make_a_backup() {
     let mut stranger = request(1, 2, &content(Pairs::new()));
     stranger.identity.cluster_id = "other".into();
     back_up_one(&store, &stranger).await.unwrap();
-    let e = complete_backup(store.as_ref(), BackupId(1), &never())
+    let e = complete_backup(store.as_ref(), BackupId::new(1), &never())
         .await
         .unwrap_err();
     assert!(matches!(e, BackupError::Inconsistent { .. }), "{e}");
@@ -350,7 +357,7 @@ async fn calls_of_lists(backups: u64) -> [usize; 2] {
     let calls = store.take_calls().len();
     assert_eq!(all.len() as u64, backups);
     for (id, status) in (1..).zip(&all) {
-        let read = read_status(&*store, BackupId(id), 1, 2_000, &never()).await;
+        let read = read_status(&*store, BackupId::new(id), 1, 2_000, &never()).await;
         assert_eq!(*status, read.unwrap());
     }
     store.take_calls();
@@ -366,7 +373,7 @@ async fn complete_one(store: &BlobRef, id: u64) {
     let mut request = request(id, 1, &content(Pairs::new()));
     request.identity.partition_count = 1;
     back_up_one(store, &request).await.unwrap();
-    let completed = complete_backup(store.as_ref(), BackupId(id), &never()).await;
+    let completed = complete_backup(store.as_ref(), BackupId::new(id), &never()).await;
     assert!(completed.unwrap().is_some());
 }
 
@@ -388,7 +395,7 @@ async fn backups_that_have_failed_are_listed_without_reading_them() {
     for id in 1..=60 {
         start_only(&blobs, id, 1).await;
         fail(&blobs, id, 1).await;
-        list_as_failed(&*store, BackupId(id), 1_500).await;
+        list_as_failed(&*store, BackupId::new(id), 1_500).await;
     }
     store.take_calls();
     let listed = list_backups(&*store, 1, 2_000, &never()).await.unwrap();
@@ -427,7 +434,9 @@ async fn missing_or_stale_catalogue_entries_are_read_again() {
     assert!(second == first && calls < 10, "{calls}");
 
     // The id is used again by a restored cluster.
-    delete_backup(&*store, BackupId(7), &never()).await.unwrap();
+    delete_backup(&*store, BackupId::new(7), &never())
+        .await
+        .unwrap();
     let marker = format!("backups/{:020}/deleted.json", 7);
     store.delete(&[marker]).await.unwrap();
     memory.advance(std::time::Duration::from_secs(60));
@@ -435,7 +444,7 @@ async fn missing_or_stale_catalogue_entries_are_read_again() {
     request.identity.partition_count = 1;
     request.identity.checkpoint_position = 4711;
     back_up_one(&blobs, &request).await.unwrap();
-    complete_backup(&*store, BackupId(7), &never())
+    complete_backup(&*store, BackupId::new(7), &never())
         .await
         .unwrap();
     let (third, _) = listed().await;

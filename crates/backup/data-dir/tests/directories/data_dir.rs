@@ -11,11 +11,11 @@ use skep_protocol::CutId;
 
 fn marker(backup: u64) -> RestoreMarker {
     RestoreMarker {
-        backup_id: BackupId(backup),
+        backup_id: BackupId::new(backup),
         cut: 0,
         timeline: None,
         cluster_id: "test".into(),
-        incarnation: Incarnation::derive(BackupId(backup), "checksum", ""),
+        incarnation: Incarnation::derive(BackupId::new(backup), "checksum", ""),
         nonce: String::new(),
         partition_count: 2,
         message_partitions: None,
@@ -31,7 +31,7 @@ fn marker(backup: u64) -> RestoreMarker {
 }
 
 fn restore(path: &Path, backup: u64) {
-    let target = RestoreTarget::begin(path, BackupId(backup), "")
+    let target = RestoreTarget::begin(path, BackupId::new(backup), "")
         .unwrap()
         .unwrap();
     fs::create_dir_all(target.staging().join("partitions/1")).unwrap();
@@ -66,11 +66,11 @@ fn repeated_restore_changes_nothing_and_another_id_is_refused() {
     restore(dir.path(), 7);
     fs::write(dir.path().join("written-by-the-broker"), "").unwrap();
     assert!(
-        RestoreTarget::begin(dir.path(), BackupId(7), "")
+        RestoreTarget::begin(dir.path(), BackupId::new(7), "")
             .unwrap()
             .is_none()
     );
-    let e = RestoreTarget::begin(dir.path(), BackupId(8), "").unwrap_err();
+    let e = RestoreTarget::begin(dir.path(), BackupId::new(8), "").unwrap_err();
     assert_eq!(e.exit_code(), 42, "{e}");
     assert_eq!(
         entries(dir.path()),
@@ -82,13 +82,13 @@ fn repeated_restore_changes_nothing_and_another_id_is_refused() {
 fn a_directory_with_something_in_it_is_refused_untouched() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join(".hidden"), "precious").unwrap();
-    let e = RestoreTarget::begin(dir.path(), BackupId(7), "").unwrap_err();
+    let e = RestoreTarget::begin(dir.path(), BackupId::new(7), "").unwrap_err();
     assert_eq!(e.exit_code(), 40);
     assert!(e.to_string().contains(".hidden"), "{e}");
     assert_eq!(fs::read(dir.path().join(".hidden")).unwrap(), b"precious");
     let file = dir.path().join(".hidden");
     assert_eq!(
-        RestoreTarget::begin(&file, BackupId(7), "")
+        RestoreTarget::begin(&file, BackupId::new(7), "")
             .unwrap_err()
             .exit_code(),
         41
@@ -99,7 +99,7 @@ fn a_directory_with_something_in_it_is_refused_untouched() {
 fn an_aborted_restore_leaves_the_directory_as_it_was() {
     let dir = tempfile::tempdir().unwrap();
     let absent = dir.path().join("absent");
-    RestoreTarget::begin(&absent, BackupId(7), "")
+    RestoreTarget::begin(&absent, BackupId::new(7), "")
         .unwrap()
         .unwrap()
         .abort()
@@ -107,7 +107,7 @@ fn an_aborted_restore_leaves_the_directory_as_it_was() {
     assert!(!absent.exists());
     let mounted = dir.path().join("mounted");
     fs::create_dir_all(mounted.join("lost+found")).unwrap();
-    let target = RestoreTarget::begin(&mounted, BackupId(7), "")
+    let target = RestoreTarget::begin(&mounted, BackupId::new(7), "")
         .unwrap()
         .unwrap();
     fs::write(target.staging().join("half"), "x").unwrap();
@@ -118,7 +118,7 @@ fn an_aborted_restore_leaves_the_directory_as_it_was() {
 #[test]
 fn an_interrupted_restore_is_recognised_and_started_over() {
     let dir = tempfile::tempdir().unwrap();
-    let target = RestoreTarget::begin(dir.path(), BackupId(7), "")
+    let target = RestoreTarget::begin(dir.path(), BackupId::new(7), "")
         .unwrap()
         .unwrap();
     fs::write(target.staging().join("half"), "x").unwrap();
@@ -157,17 +157,17 @@ fn of_two_restores_into_one_directory_the_second_is_refused() {
         if existed {
             fs::create_dir(&path).unwrap();
         }
-        let first = RestoreTarget::begin(&path, BackupId(7), "")
+        let first = RestoreTarget::begin(&path, BackupId::new(7), "")
             .unwrap()
             .unwrap();
         fs::write(first.staging().join("content"), "x").unwrap();
         for second in [7, 8] {
-            let e = RestoreTarget::begin(&path, BackupId(second), "").unwrap_err();
+            let e = RestoreTarget::begin(&path, BackupId::new(second), "").unwrap_err();
             assert_eq!(e.exit_code(), 46, "{e}");
         }
         first.commit(&marker(7)).unwrap();
         assert_eq!(entries(&path), ["content", "restore-marker.json"]);
-        let again = RestoreTarget::begin(&path, BackupId(7), "").unwrap();
+        let again = RestoreTarget::begin(&path, BackupId::new(7), "").unwrap();
         assert!(again.is_none());
     }
 }
@@ -183,7 +183,7 @@ fn only_one_of_concurrent_restores_works_on_a_directory() {
         for _ in 0..4 {
             scope.spawn(|| {
                 for _ in 0..50 {
-                    let target = match RestoreTarget::begin(&path, BackupId(7), "") {
+                    let target = match RestoreTarget::begin(&path, BackupId::new(7), "") {
                         Ok(target) => target.unwrap(),
                         // Refused, or the other restore was just removing its files.
                         Err(e) => {
@@ -212,7 +212,7 @@ fn restore_that_cannot_commit_leaves_the_directory_as_it_was() {
         if existed {
             fs::create_dir(&path).unwrap();
         }
-        let target = RestoreTarget::begin(&path, BackupId(7), "")
+        let target = RestoreTarget::begin(&path, BackupId::new(7), "")
             .unwrap()
             .unwrap();
         fs::write(target.staging().join("content"), "x").unwrap();
@@ -235,7 +235,7 @@ fn a_kill_between_marker_and_clean_up_counts_as_success() {
         DataDirState::Restored(marker(7))
     );
     assert!(
-        RestoreTarget::begin(dir.path(), BackupId(7), "")
+        RestoreTarget::begin(dir.path(), BackupId::new(7), "")
             .unwrap()
             .is_none()
     );
@@ -248,7 +248,7 @@ fn damaged_restore_marker_is_reported_and_nothing_is_removed() {
     restore(dir.path(), 7);
     fs::write(dir.path().join("restore-marker.json"), "{}").unwrap();
     assert_eq!(
-        RestoreTarget::begin(dir.path(), BackupId(7), "")
+        RestoreTarget::begin(dir.path(), BackupId::new(7), "")
             .unwrap_err()
             .exit_code(),
         43
@@ -258,7 +258,7 @@ fn damaged_restore_marker_is_reported_and_nothing_is_removed() {
 
 #[test]
 fn incarnation_depends_on_backup_id_checksum_and_nonce() {
-    let derive = |id, checksum, nonce| Incarnation::derive(BackupId(id), checksum, nonce);
+    let derive = |id, checksum, nonce| Incarnation::derive(BackupId::new(id), checksum, nonce);
     assert_eq!(derive(7, "c", "n"), derive(7, "c", "n"));
     let others = [
         derive(8, "c", "n"),
@@ -274,9 +274,9 @@ fn incarnation_depends_on_backup_id_checksum_and_nonce() {
 #[test]
 fn restore_over_one_with_another_nonce_is_refused() {
     let dir = tempfile::tempdir().unwrap();
-    let begin = |nonce| RestoreTarget::begin(dir.path(), BackupId(7), nonce);
+    let begin = |nonce| RestoreTarget::begin(dir.path(), BackupId::new(7), nonce);
     let restored = RestoreMarker {
-        incarnation: Incarnation::derive(BackupId(7), "checksum", "again"),
+        incarnation: Incarnation::derive(BackupId::new(7), "checksum", "again"),
         nonce: "again".to_owned(),
         ..marker(7)
     };
@@ -306,7 +306,7 @@ fn a_restored_cluster_begins_with_its_first_start() {
 }
 
 fn point(backup: u64, cut: i64) -> RestorePoint {
-    let (backup, cut) = (BackupId(backup), CutId(cut));
+    let (backup, cut) = (BackupId::new(backup), CutId(cut));
     RestorePoint { backup, cut }
 }
 
@@ -348,7 +348,7 @@ fn brokers_with_different_moments_refuse_each_other() {
         derive(point(7, 5), "b", "n"),
         derive(point(7, 5), "a", "m"),
         derive(point(7, 5), "an", ""),
-        Incarnation::derive(BackupId(7), "a", "n"),
+        Incarnation::derive(BackupId::new(7), "a", "n"),
     ];
     assert!(others.iter().all(|other| *other != one));
 }

@@ -187,7 +187,7 @@ fn branch_point_is_the_last_shared_restore_point() {
         ("e", "d", 40),
     ] {
         let origin = Origin {
-            backup_id: BackupId(1),
+            backup_id: BackupId::new(1),
             cut,
             from: Some(from.to_owned()),
             partition_count: 1,
@@ -220,7 +220,7 @@ fn promotion_from_before_a_switchover_leaves_out_its_timeline() {
             (Cause::Promotion, "c", promoted_at),
         ] {
             let origin = Some(Origin {
-                backup_id: BackupId(1),
+                backup_id: BackupId::new(1),
                 cut,
                 from: Some("a".to_owned()),
                 partition_count: 1,

@@ -90,7 +90,7 @@ impl DataDirectory {
             )));
         }
         let point = match found.point.cut {
-            CutId::NONE => Point::Backup(found.point.backup.0),
+            CutId::NONE => Point::Backup(found.point.backup),
             cut => Point::At(
                 found
                     .place

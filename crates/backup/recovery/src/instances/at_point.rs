@@ -22,7 +22,7 @@ pub(super) fn describe(point: &Point, end_ms: u64) -> RestorePoint {
     };
     RestorePoint {
         time_ms,
-        backup_id: point.base.cluster.backup_id.0,
+        backup_id: point.base.cluster.backup_id,
         kind,
     }
 }

@@ -126,7 +126,7 @@ impl Replay {
             state: PastState::new(run.reader, manifest, run.restorer.limits.change_bytes),
             at: RestorePoint {
                 time_ms: point.base_time_ms(),
-                backup_id: point.base.cluster.backup_id.0,
+                backup_id: point.base.cluster.backup_id,
                 kind: PointKind::Backup,
             },
             engine: EngineConfig {

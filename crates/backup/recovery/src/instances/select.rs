@@ -27,25 +27,28 @@ pub(super) fn parse_at(selection: &Selection) -> Result<At, PastError> {
             .timeline
             .map_or(At::BeforeEnd, |_| At::Point(WantedPoint::Newest)));
     };
-    Ok(match (text, text.parse(), cluster::millis(text)) {
-        ("latest", ..) => At::Point(WantedPoint::LatestBackup),
-        ("now", ..) => At::Point(WantedPoint::Newest),
-        (_, Ok(_), _) if selection.timeline.is_some() => {
-            return Err(PastError::Invalid(
-                "a backup id cannot be combined with a timeline; leave one of them out".to_owned(),
-            ));
-        }
-        (_, Ok(id), _) => At::Point(WantedPoint::Backup(BackupId(id))),
-        (.., Some(time)) => At::Point(WantedPoint::At(
-            UNIX_EPOCH + Duration::from_millis(time.max(0).unsigned_abs()),
-        )),
-        _ => {
-            return Err(PastError::Invalid(
+    Ok(
+        match (text, text.parse::<BackupId>(), cluster::millis(text)) {
+            ("latest", ..) => At::Point(WantedPoint::LatestBackup),
+            ("now", ..) => At::Point(WantedPoint::Newest),
+            (_, Ok(_), _) if selection.timeline.is_some() => {
+                return Err(PastError::Invalid(
+                    "a backup id cannot be combined with a timeline; leave one of them out"
+                        .to_owned(),
+                ));
+            }
+            (_, Ok(id), _) => At::Point(WantedPoint::Backup(id)),
+            (.., Some(time)) => At::Point(WantedPoint::At(
+                UNIX_EPOCH + Duration::from_millis(time.max(0).unsigned_abs()),
+            )),
+            _ => {
+                return Err(PastError::Invalid(
                 "'at' must be a time such as 2026-12-18T13:03:00Z, a backup id, 'latest' or 'now'"
                     .to_owned(),
             ));
-        }
-    })
+            }
+        },
+    )
 }
 
 pub(super) fn plan(

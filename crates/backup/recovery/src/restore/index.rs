@@ -219,7 +219,9 @@ mod tests {
             retry,
             ..RestoreOptions::default()
         };
-        let (_, manifests) = read_backup(&*memory, BackupId(7), &retry).await.unwrap();
+        let (_, manifests) = read_backup(&*memory, BackupId::new(7), &retry)
+            .await
+            .unwrap();
         let name = "part-0".to_owned();
         let stored = StoredIndex {
             files: vec![StoredFile { name, bytes: 1 }],

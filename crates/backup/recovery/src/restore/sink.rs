@@ -79,7 +79,7 @@ pub fn bookkeeping(manifest: &PartitionManifest) -> (Bookkeeping, checkpoint::Ch
         state_version: identity.state_version,
     };
     let latest = checkpoint::Checkpoint {
-        id: CheckpointId(identity.backup_id.0 as i64),
+        id: CheckpointId::from(identity.backup_id),
         position,
         // No message of the former cluster reaches a restored one, so all partitions start over.
         generation: 0,
@@ -166,7 +166,7 @@ mod tests {
         let request = UploadRequest {
             identity: PartitionIdentity {
                 cluster_id: "test".to_owned(),
-                backup_id: BackupId(7),
+                backup_id: BackupId::new(7),
                 partition: PartitionId(1),
                 partition_count: 1,
                 message_partitions: None,
@@ -194,7 +194,7 @@ mod tests {
 
         let retry = RetryPolicy::never();
         let version = Bookkeeping::VERSION;
-        let found = find_restorable(&*store, BackupId(7), 1, version, TIME, &retry).await;
+        let found = find_restorable(&*store, BackupId::new(7), 1, version, TIME, &retry).await;
         let directory = tempfile::tempdir().unwrap();
         let sink = StoreSink::begin(directory.path(), &found.unwrap().partitions[0]).unwrap();
         let (key, _) = Bookkeeping::default().to_pair();

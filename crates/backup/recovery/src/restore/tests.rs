@@ -76,7 +76,7 @@ impl Content for History {
 pub(crate) fn identity(partition: u32) -> PartitionIdentity {
     PartitionIdentity {
         cluster_id: "test".to_owned(),
-        backup_id: skep_backup::BackupId(7),
+        backup_id: skep_backup::BackupId::new(7),
         partition: PartitionId(partition),
         partition_count: PARTITIONS,
         message_partitions: None,
@@ -150,7 +150,7 @@ pub(crate) fn writes(random: &mut Random, state: &mut Pairs, cut: i64) -> Vec<(B
     };
     // Another partition may not have this checkpoint yet.
     let later = checkpoint::Checkpoint {
-        id: CheckpointId(8),
+        id: CheckpointId::new(8),
         position: Position(9),
         generation: 0,
     };
@@ -312,7 +312,7 @@ async fn every_moment_has_the_state_right_before_its_cut() {
             let sequence = Sequence(if number == 1 { 0 } else { 4 + number as u64 });
             assert_eq!((applied.epoch(), applied.sequence()), (Epoch(3), sequence));
             assert_eq!((applied.position, applied.time), (9, cut - 1000));
-            assert_eq!(checkpoint::latest(&store).unwrap().id, CheckpointId(7));
+            assert_eq!(checkpoint::latest(&store).unwrap().id, CheckpointId::new(7));
             let latest = store.get(&CUT_KEY).unwrap().unwrap();
             assert_eq!(Cut::decode(&latest).unwrap().id, CutId(cut));
         }
@@ -339,7 +339,7 @@ async fn added_partitions_get_what_partition_1_had_deployed() {
         let (pairs, store) = node.content("more", partition);
         assert_eq!(pairs, expected, "partition {partition}");
         assert_eq!(Bookkeeping::read(&store).unwrap().time, cut - 1000);
-        assert_eq!(checkpoint::latest(&store).unwrap().id, CheckpointId(7));
+        assert_eq!(checkpoint::latest(&store).unwrap().id, CheckpointId::new(7));
     }
     let marker = node.marker("more");
     let counts = (marker.partition_count, marker.message_partitions);

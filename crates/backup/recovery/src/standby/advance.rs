@@ -301,7 +301,7 @@ impl Staged {
             if self.checkpoints.len() == FROZEN_VIEWS_MAX {
                 self.checkpoints.remove(0);
             }
-            let id = BackupId(header.checkpoint.0.unsigned_abs());
+            let id = BackupId::from(header.checkpoint);
             let position =
                 header.first_position.0 + LogEntry::changes(entry, |_| ())?.records as i64 - 1;
             self.checkpoints.push((id, position, self.writes.clone()));

@@ -279,7 +279,7 @@ fn last_writes(
     );
     writes.write(&FEATURE_LEVEL_KEY[..], Op::Delete);
     let checkpoint = Checkpoint {
-        id: CheckpointId(origin.backup_id.0.cast_signed()),
+        id: CheckpointId::from(origin.backup_id),
         position: Position::NONE,
         generation: 0,
     };

@@ -353,16 +353,23 @@ async fn a_mismatch_is_remembered_until_a_rebase() {
         for batch in [15, 30] {
             go(&data, &origin(7, batch, 3)).await.unwrap();
         }
-        assert_eq!(data.checkpoints(), [BackupId(8)]);
+        assert_eq!(data.checkpoints(), [BackupId::new(8)]);
         if differs {
             site.frozen[1].pop_last();
         }
         back_up_checkpoint(&site.store, site.frozen.clone()).await;
-        let backup = find_restorable(&*site.store, BackupId(8), 2, 3, 0, &RetryPolicy::never())
-            .await
-            .unwrap();
+        let backup = find_restorable(
+            &*site.store,
+            BackupId::new(8),
+            2,
+            3,
+            0,
+            &RetryPolicy::never(),
+        )
+        .await
+        .unwrap();
         assert_eq!(data.verify(&backup).await == Verdict::Match, !differs);
-        data.release(BackupId(8));
+        data.release(BackupId::new(8));
         assert!(matches!(data.verify(&backup).await, Verdict::Skipped(_)));
         drop(data);
         let data = site.open(&config);

@@ -309,8 +309,8 @@ impl Follower {
 
     async fn rebase(&self, rebase: &Rebase, cancel: Cancel) -> Result<(), RestoreError> {
         let Rebase { moment, cursor } = rebase;
-        let (backup, cut) = (cursor.base.0, cursor.cut);
-        info!(backup, cut, "the standby is loading a backup");
+        let (backup, cut) = (cursor.base, cursor.cut);
+        info!(%backup, cut, "the standby is loading a backup");
         self.set_phase(Phase::Loading);
         let show = |loading| self.0.status.send_modify(|status| status.loading = loading);
         show(Some(cursor.base));
@@ -324,7 +324,7 @@ impl Follower {
             status.rebases += 1;
             status.complete_ms = None;
         });
-        info!(backup, cut, "the standby has loaded the backup");
+        info!(%backup, cut, "the standby has loaded the backup");
         Ok(())
     }
 

@@ -52,16 +52,16 @@ impl Follower {
     fn count(&self, id: BackupId, verdict: Verdict) {
         self.publish();
         self.0.status.send_modify(|status| {
-            let (counts, backup) = (&mut status.verifications, id.0);
+            let (counts, backup) = (&mut status.verifications, id);
             match verdict {
                 Verdict::Match => {
-                    info!(backup, "the standby's state equals the primary's backup");
+                    info!(%backup, "the standby's state equals the primary's backup");
                     counts.matched += 1;
                     counts.last_match = Some((id, self.0.clock.now_ms()));
                 }
                 Verdict::Mismatch(difference) => {
                     error!(
-                        backup,
+                        %backup,
                         difference,
                         "the standby's state differs from the primary's backup, and is loaded again"
                     );
@@ -69,7 +69,7 @@ impl Follower {
                 }
                 Verdict::Skipped(reason) => {
                     warn!(
-                        backup,
+                        %backup,
                         reason, "the standby's state was not compared with the backup"
                     );
                     counts.skipped += 1;

@@ -55,7 +55,7 @@ pub trait Local: Send + Sync + 'static {
 fn point(origin: Origin, time_ms: u64, partition_count: u32) -> Point {
     Point {
         log: origin.from.unwrap_or_default(),
-        backup_id: origin.backup_id.0,
+        backup_id: origin.backup_id,
         cut: origin.cut,
         time_ms,
         partition_count,

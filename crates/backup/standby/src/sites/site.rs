@@ -11,8 +11,8 @@ use skep_admin::layout::Layout;
 use skep_admin::standby::{ChangeOutcome, ChangeReport, RoleChange};
 use skep_admin::standby_steps::{Point, Report, Step};
 use skep_admin::{Promote, Reply, RequestError, Switchover};
+use skep_backup::StoreOwner;
 use skep_backup::history::{Cause, Head, History, Origin, Timeline, Wanted, other_part};
-use skep_backup::{BackupId, StoreOwner};
 use skep_blob::BlobRef;
 use skep_system::clock::Clock;
 use tokio::sync::{Notify, OwnedMutexGuard, watch};
@@ -258,7 +258,7 @@ impl Site {
 
     fn origin(&self, point: &Point) -> Origin {
         Origin {
-            backup_id: BackupId(point.backup_id),
+            backup_id: point.backup_id,
             cut: point.cut,
             from: Some(point.log.clone()),
             partition_count: (self.options.layout.partition_count()).max(point.partition_count),

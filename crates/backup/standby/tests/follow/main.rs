@@ -195,7 +195,7 @@ fn fifty_switchovers_need_no_backup_and_no_rebase() {
 
         // The bookkeeping after a final cut is not abandoned work.
         primary.back_up(2).await;
-        assert_eq!(expired(&primary).await, [BackupId(1)]);
+        assert_eq!(expired(&primary).await, [BackupId::new(1)]);
     });
 }
 
@@ -295,8 +295,8 @@ fn keeps_its_data_when_the_primary_starts_empty() {
         reports(&follower, "timeline 2 began with other data");
         let point = follower.plan(Wanted::Newest).await.unwrap();
         assert_eq!(
-            (point.timeline, point.time_ms, point.origin.backup_id.0),
-            (1, 3_000, 1)
+            (point.timeline, point.time_ms, point.origin.backup_id),
+            (1, 3_000, BackupId::new(1))
         );
 
         primary.begin(restore).await;
@@ -321,13 +321,13 @@ fn a_delayed_standby_is_promoted_to_any_point_since() {
         assert_eq!(disk.batches(), [1]);
         // A restore by mistake is delayed, too.
         let mut mistake = primary.child(Cause::Restore, 2, 50);
-        mistake.origin.as_mut().unwrap().backup_id = BackupId(1);
+        mistake.origin.as_mut().unwrap().backup_id = BackupId::new(1);
         primary.begin(mistake).await;
         primary.now.set(104);
         pass(60).await;
         assert!(follower.plan(at(3)).await.is_err());
         let point = follower.plan(at(7)).await.unwrap();
-        assert_eq!((point.time_ms, point.origin.backup_id.0), (7_000, 2));
+        assert_eq!((point.time_ms, point.origin.backup_id.number), (7_000, 2));
         follower.check(&point.origin).await.unwrap();
         assert_eq!(disk.batches(), [1, 2, 3]);
 
@@ -395,7 +395,7 @@ fn a_side_timeline_is_kept_but_never_chosen_by_time() {
             let plan = planner.plan(Target { wanted, timeline }).await.unwrap();
             assert_eq!((plan.timeline, plan.moment.time_ms), expected);
         }
-        assert_eq!(planner.latest_backup(), Some(BackupId(2)));
+        assert_eq!(planner.latest_backup(), Some(BackupId::new(2)));
         assert_eq!(planner.coverage("t10").await.unwrap().unwrap().gap, None);
         primary.now.set(114);
         pass(1).await;
@@ -437,7 +437,7 @@ fn verification_awaits_the_manifest_and_repairs_a_mismatch() {
             Verdict::Mismatch("a key".to_owned()),
             Verdict::Match,
         ];
-        disk.state().frozen = (2..).map(BackupId).zip(verdicts).collect();
+        disk.state().frozen = (2..).map(BackupId::new).zip(verdicts).collect();
         pass(60).await;
         assert_eq!(counts(), [0, 0, 0]);
         for id in [2, 3] {

@@ -116,7 +116,7 @@ impl Primary {
             has_records: false,
             places: vec![BEGIN; 2],
             batches: Vec::new(),
-            base: BackupId(1),
+            base: BackupId::new(1),
             backups: Backups::default(),
         };
         primary.begin(Timeline::new(Cause::Start, "a", 1)).await;
@@ -221,7 +221,7 @@ impl Primary {
     }
 
     pub async fn back_up(&mut self, id: u64) {
-        self.base = BackupId(id);
+        self.base = BackupId::new(id);
         self.backups
             .lock()
             .unwrap()

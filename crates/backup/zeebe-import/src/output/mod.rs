@@ -69,9 +69,9 @@ impl Destination {
         }
         // A restore does nothing to a directory that already has the backup's id. With the time as
         // the id, a rehearsal's directory does not pass for that of a later import.
-        let incomplete = recorded.backups.iter().map(|it| it.backup_id.0 + 1);
+        let incomplete = recorded.backups.iter().map(|it| it.backup_id.number + 1);
         let next = incomplete.fold(now_ms / 1_000, u64::max);
-        let id = first_unreserved(&*store, BackupId(next), &retry).await?;
+        let id = first_unreserved(&*store, BackupId::new(next), &retry).await?;
         Ok(Destination {
             id: id.ok_or_else(|| in_use("has no free backup id".to_owned()))?,
             cluster_name: cluster_name.to_owned(),

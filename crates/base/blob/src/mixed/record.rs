@@ -4,12 +4,22 @@
 use bytes::Bytes;
 use futures::TryStreamExt;
 
-use super::survey::Kind;
+use super::survey::{Id, Kind};
 use crate::{BlobStore, Result};
 
 const DIRECTORY: &str = "sealed-mode";
 /// Numbers count down, so that the last record is listed first.
 const FIRST_NUMBER: u64 = 9_999_999_999;
+
+/// Separates the two parts of a base backup's id.
+const BASE: char = 'b';
+
+fn name_of(id: Id) -> String {
+    match id.base {
+        0 => id.number.to_string(),
+        base => format!("{}{BASE}{base}", id.number),
+    }
+}
 
 #[derive(Clone, Copy, Debug)]
 pub struct Record {
@@ -23,8 +33,8 @@ pub struct Record {
 /// The highest backup ids of the record's kind and of the other one.
 #[derive(Clone, Copy, Debug)]
 pub struct HighestIds {
-    pub own: u64,
-    pub other: u64,
+    pub own: Id,
+    pub other: Id,
 }
 
 impl Record {
@@ -63,7 +73,7 @@ impl Record {
         };
         let state = self.completed.map_or_else(
             || "started".to_owned(),
-            |ids| format!("{}.{}", ids.own, ids.other),
+            |ids| format!("{}.{}", name_of(ids.own), name_of(ids.other)),
         );
         let name = format!("{:010}-v1-{kind}-{state}", self.number);
         format!(
@@ -82,8 +92,8 @@ impl Record {
             },
             completed: match parts.next()?.split_once('.') {
                 Some((own, other)) => Some(HighestIds {
-                    own: own.parse().ok()?,
-                    other: other.parse().ok()?,
+                    own: Id::parse(own, BASE)?,
+                    other: Id::parse(other, BASE)?,
                 }),
                 None => None,
             },

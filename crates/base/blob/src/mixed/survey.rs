@@ -63,10 +63,27 @@ impl Write<'_> {
     }
 }
 
+/// The id of a backup; `base` is above 0 for a base backup.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Id {
+    pub number: u64,
+    pub base: u32,
+}
+
+impl Id {
+    pub fn parse(text: &str, separator: char) -> Option<Id> {
+        let (number, base) = text.split_once(separator).unwrap_or((text, "0"));
+        Some(Id {
+            number: number.parse().ok()?,
+            base: base.parse().ok()?,
+        })
+    }
+}
+
 /// The backups of one kind.
 pub struct Survey {
     /// The highest id with a manifest, and when that was written by the store's clock.
-    pub newest_backup: Option<(u64, SystemTime)>,
+    pub newest_backup: Option<(Id, SystemTime)>,
 }
 
 impl Survey {
@@ -87,7 +104,7 @@ impl Survey {
                 Err(error) => return Err(error),
             };
             let mut parts = meta.path.rsplit('/');
-            match (parts.next(), parts.next().and_then(|id| id.parse().ok())) {
+            match (parts.next(), parts.next().and_then(|id| Id::parse(id, '.'))) {
                 (Some(MANIFEST), Some(id)) => complete = complete.max(Some((id, meta.modified))),
                 // A backup can be restored from the manifests of its partitions alone.
                 (Some(name), Some(_)) => {
@@ -106,8 +123,8 @@ impl Survey {
         }))
     }
 
-    pub fn highest_id(&self) -> u64 {
-        self.newest_backup.map_or(0, |(id, _)| id)
+    pub fn highest_id(&self) -> Id {
+        self.newest_backup.map_or(Id::default(), |(id, _)| id)
     }
 }
 

@@ -69,6 +69,20 @@ async fn each_view_knows_whether_the_other_may_be_newer() {
     assert_eq!(hides(both).await, [true, true]);
 }
 
+#[tokio::test]
+async fn a_base_backup_counts_like_any_other() {
+    let both @ [plain, sealed] = &views(Arc::new(MemoryBlobStore::new()));
+    back_up(&writer(plain, false), 9).await.unwrap();
+    for (view, base, expected) in [(sealed, 1, [true, false]), (plain, 2, [false, true])] {
+        let store = writer(view, true);
+        for name in ["partition-00001.started.json", "manifest.json"] {
+            let path = format!("backups/{:020}.{base:010}/{name}", 9);
+            store.put_if_absent(&path, Bytes::new()).await.unwrap();
+        }
+        assert_eq!(hides(both).await, expected);
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_running_writer_without_the_key_can_only_delete() {
     let [plain, sealed] = &views(Arc::new(MemoryBlobStore::new()));

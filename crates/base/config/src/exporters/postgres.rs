@@ -54,10 +54,9 @@ pub(super) fn read(args: &Arguments) -> Result<PostgresConfig, ConfigError> {
         let fits = (1..=NAME_BYTES_MAX).contains(&name.len());
         (fits && name.chars().all(is_plain) && !name.starts_with("pg_")).then(|| name.to_owned())
     })?;
-    let expected = "a duration with a unit, such as 365d, or left out to keep everything";
-    let retention = args.parse("retention", expected, |text| {
-        // A plain 365 would be milliseconds, and delete the whole history.
-        units::duration(text).filter(|age| !age.is_zero() && units::integer::<u64>(text).is_none())
+    let expected = format!("{}, or left out to keep everything", units::PERIOD);
+    let retention = args.parse("retention", &expected, |text| {
+        units::period(text).filter(|age| !age.is_zero())
     })?;
     Ok(PostgresConfig {
         url,

@@ -11,17 +11,17 @@ pub(super) const PROPERTIES: &[Property] = &[
     key(
         "zeebe.broker.data.backup.retention.window",
         "",
-        "Keeps the scheduled backups of this time until now, such as P7D, and the one before them. Of the rules for retention, each keeps what it says; without any, all backups stay.",
+        "Keeps the restore points, base backups and scheduled backups of this period, such as 7d, and the backup before it; none for no such rule. Each retention rule keeps what it says. Without any, restore points and base backups are kept for 30 days, and all other backups stay.",
     ),
     key(
         "zeebe.broker.data.backup.retention.count",
         "0",
-        "Keeps this number of the latest scheduled backups; 0 for no such rule.",
+        "Keeps this number of the latest base and scheduled backups; 0 for no such rule.",
     ),
     key(
         "zeebe.broker.data.backup.retention.hourly",
         "0",
-        "Keeps the last scheduled backup of each hour, for this number of hours that have one.",
+        "Keeps the last base or scheduled backup of each hour, for this number of hours that have one.",
     ),
     key(
         "zeebe.broker.data.backup.retention.daily",
@@ -70,13 +70,13 @@ pub(super) const PROPERTIES: &[Property] = &[
     ),
     key(
         "zeebe.broker.data.backup.onEmptyStart",
-        "report",
-        "What a cluster without data does if the store has backups, until a restore or 'skep cluster accept-empty': report (it serves, and health reports it) or wait (it serves nothing, also while the store cannot be read).",
+        "wait",
+        "What a cluster without data does if the store has backups, until a restore or 'skep cluster accept-empty': wait (it serves nothing, also while the store cannot be read) or report (it serves, and health reports it).",
     ),
     key(
         "zeebe.broker.data.backup.continuous",
-        "false",
-        "Whether the partitions' logs are stored all the time, so that every second since the first backup can be restored, and the loss of all brokers loses at most continuousInterval and checkpointInterval together.",
+        "true",
+        "With a backup store: whether the partitions' logs are archived all the time, so that every second of the retention window can be restored, and the loss of all brokers loses at most continuousInterval and checkpointInterval together.",
     ),
     key(
         "zeebe.broker.data.backup.checkpointInterval",

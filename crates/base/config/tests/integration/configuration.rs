@@ -20,24 +20,6 @@ fn config(yaml: &str, environment: &[(&str, &str)]) -> Result<BrokerConfig, Conf
 }
 
 #[test]
-fn retention_with_a_doubtful_unit_gets_a_warning() {
-    for (name, value, warnings) in [
-        ("MINIMUMAGE", "30", 1),
-        ("MINIMUMAGE", "1M", 1),
-        ("MINIMUMAGE", "PT1M", 0),
-        ("MINIMUMAGE", "30d", 0),
-        ("RULES", "order=7, *=1h", 1),
-        ("MAXIMUMSIZE", "0", 1),
-        ("MAXIMUMSIZE", "50", 1),
-        ("MAXIMUMSIZE", "50GB", 0),
-    ] {
-        let name = format!("ZEEBE_BROKER_INDEX_RETENTION_{name}");
-        let found = source("", &[(&name, value)]).warnings();
-        assert_eq!(found.len(), warnings, "{name}={value}: {found:?}");
-    }
-}
-
-#[test]
 fn the_distributed_file_lists_every_key_with_its_default() {
     let path = concat!(
         env!("CARGO_MANIFEST_DIR"),

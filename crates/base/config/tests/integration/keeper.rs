@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use skep_config::{
-    BackupConfig, BackupRetention, BackupStoreConfig, BrokerConfig, ConfigError, KeeperConfig,
-    OnEmptyStart, Recurrence, Source, properties,
+    BackupConfig, BackupStoreConfig, BrokerConfig, ConfigError, KeeperConfig, Recurrence, Source,
+    properties,
 };
 
 fn source(yaml: &str, environment: &[(&str, &str)]) -> Source {
@@ -21,10 +21,10 @@ fn keeper(yaml: &str, environment: &[(&str, &str)]) -> Result<KeeperConfig, Conf
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 #[test]
-fn without_settings_nothing_is_taken_or_deleted() {
+fn without_settings_nothing_is_scheduled() {
     let keeper = keeper("", &[]).unwrap();
     assert_eq!(keeper.schedule, None);
-    assert_eq!(keeper.retention, BackupRetention::default());
+    assert!(keeper.retention.is_default);
     assert_eq!(keeper.verify_within, Some(DAY * 7));
 }
 
@@ -95,21 +95,4 @@ fn newer_name_counts_beside_a_default_but_not_a_choice() {
     let own = "zeebe.broker.data.backup.verifyWithin: P2D";
     let both = keeper(&format!("{own}{newer}"), &[]).unwrap();
     assert_eq!(both.verify_within, Some(DAY * 2));
-}
-
-#[test]
-fn default_of_the_image_yields_to_a_file() {
-    let image = [("SKEP_DEFAULT_ON_EMPTY_START", "wait")];
-    for (yaml, environment, expected) in [
-        ("", &[][..], OnEmptyStart::Report),
-        ("", &image, OnEmptyStart::Wait),
-        (
-            "zeebe.broker.data.backup.onEmptyStart: report",
-            &image,
-            OnEmptyStart::Report,
-        ),
-    ] {
-        let config = BackupConfig::from_source(&source(yaml, environment)).unwrap();
-        assert_eq!(config.on_empty_start, expected);
-    }
 }

@@ -2,6 +2,7 @@
 
 mod backup_stores;
 mod configuration;
+mod deletion;
 mod exporters;
 mod flow_control;
 mod global_listeners;

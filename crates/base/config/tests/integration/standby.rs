@@ -8,7 +8,7 @@ fn read(variables: &str) -> Result<BrokerConfig, ConfigError> {
     let variables = variables.split(' ').filter_map(|one| one.split_once('='));
     let variables =
         variables.map(|(name, value)| (format!("ZEEBE_BROKER_{name}"), value.to_owned()));
-    // The distributed file has all defaults.
+    // A file that both sites share, or that of release 0.3.0.
     let file = "zeebe.broker.data.backup.continuous: false";
     BrokerConfig::from_source(&Source::new("application.yaml", file, variables)?)
 }

@@ -96,7 +96,7 @@ impl BatchEncoder {
         put_varint(head, header.sequence.0);
         put_i64(head, header.time);
         put_i64(head, header.first_position.0);
-        put_i64(head, header.checkpoint.0);
+        header.checkpoint.encode(head);
         put_varint(head, body.len() as u64);
 
         let room = block::get_maximum_output_size(body.len());

@@ -41,7 +41,7 @@ fn messages() -> Vec<NodeMessage> {
             target: PartitionId(2),
             envelope: Envelope {
                 source: PartitionId(1),
-                checkpoint_id: CheckpointId(7),
+                checkpoint_id: CheckpointId::new(7),
                 generation: 0,
                 body: EnvelopeBody::Acknowledgement { number: 300 },
                 cut: CutId::NONE,
@@ -90,7 +90,7 @@ fn requests() -> Vec<NodeRequest> {
         NodeRequest::Rebalance(PartitionId(2)),
         NodeRequest::Backup {
             partition: PartitionId(2),
-            checkpoint: CheckpointId(77),
+            checkpoint: CheckpointId::new(77),
             generation: 0,
             step: BackupStep::Publish,
         },
@@ -109,7 +109,7 @@ fn requests() -> Vec<NodeRequest> {
 
 fn answers() -> Vec<NodeAnswer> {
     let backup = |failure: Option<&str>| UnfinishedBackup {
-        id: CheckpointId(5),
+        id: CheckpointId::new(5),
         created_at: 1_795_527_404_123,
         position: Position(99),
         failure: failure.map(str::to_owned),
@@ -118,7 +118,7 @@ fn answers() -> Vec<NodeAnswer> {
     vec![
         NodeAnswer::Event(a_command()),
         NodeAnswer::Rejection(Rejection::not_found("there is no such job")),
-        NodeAnswer::LatestCheckpoint(CheckpointId(-1), 0),
+        NodeAnswer::LatestCheckpoint(CheckpointId::new(-1), 0),
         NodeAnswer::KnownBackups(vec![backup(None), backup(Some("the store is full"))]),
         refusal(NodeRefusal::NotLeader, String::new()),
         refusal(NodeRefusal::Exhausted, "full".to_owned()),
@@ -189,12 +189,12 @@ fn waits_for_jobs_have_these_bytes() {
 
 #[test]
 fn a_generation_follows_the_fields_of_earlier_releases() {
-    let answer = |generation| NodeAnswer::LatestCheckpoint(CheckpointId(7), generation);
+    let answer = |generation| NodeAnswer::LatestCheckpoint(CheckpointId::new(7), generation);
     assert_eq!(answer(3).encode(), [answer(0).encode(), vec![3]].concat());
     assert_eq!(NodeAnswer::decode(&answer(3).encode()), Ok(answer(3)));
     let request = |generation| NodeRequest::Backup {
         partition: PartitionId(1),
-        checkpoint: CheckpointId(7),
+        checkpoint: CheckpointId::new(7),
         generation,
         step: BackupStep::Store,
     };

@@ -1,5 +1,7 @@
 //! Values of commands that operators send.
 
+use crate::{CheckpointId, Position};
+
 /// A checkpoint, or the outcome of its backup.
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct Checkpoint {
@@ -15,6 +17,29 @@ pub struct Checkpoint {
     /// The generation of backup ids that a checkpoint is created in, or that a reset begins.
     #[prost(uint64, tag = "4")]
     pub generation: u64,
+    /// The second part of a base backup's id.
+    #[prost(uint32, tag = "5")]
+    pub base: u32,
+}
+
+impl Checkpoint {
+    /// A value with this id, and no position.
+    pub fn of(id: CheckpointId) -> Checkpoint {
+        Checkpoint {
+            checkpoint_id: id.number,
+            base: id.base,
+            checkpoint_position: Position::NONE.0,
+            ..Checkpoint::default()
+        }
+    }
+
+    /// Both parts of the id.
+    pub const fn id(&self) -> CheckpointId {
+        CheckpointId {
+            number: self.checkpoint_id,
+            base: self.base,
+        }
+    }
 }
 
 /// The deletion of a deployed resource.

@@ -30,6 +30,9 @@ pub struct Scale {
     /// The generation of that checkpoint.
     #[prost(uint64, tag = "9")]
     pub generation: u64,
+    /// The second part of that checkpoint's id, if it is that of a base backup.
+    #[prost(uint32, tag = "10")]
+    pub checkpoint_base: u32,
 }
 
 /// An entry of a global table.

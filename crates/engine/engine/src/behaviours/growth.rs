@@ -36,7 +36,8 @@ pub(crate) fn send(
 pub(crate) fn announce(p: &mut Processing, target: PartitionId) -> Result<()> {
     let latest = checkpoint::latest(p.txn)?;
     let announcement = Scale {
-        checkpoint_id: latest.id.0,
+        checkpoint_id: latest.id.number,
+        checkpoint_base: latest.id.base,
         generation: latest.generation,
         ..value(p)?
     };

@@ -27,7 +27,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
 /// Creates a checkpoint, unless this or a later one exists. Its event is the last record before the
 /// cut: later records are not part of the backup.
 fn create(p: &mut Processing, command: &Command, value: &values::Checkpoint) -> Result<()> {
-    let id = CheckpointId(value.checkpoint_id);
+    let id = value.id();
     let latest = checkpoint::latest(p.txn)?;
     // Checkpoints with one id on both sides of a reset would not form a consistent cut.
     if value.generation != latest.generation {
@@ -97,10 +97,9 @@ fn answer(
     checkpoint: Checkpoint,
 ) -> Position {
     let value = values::Checkpoint {
-        checkpoint_id: checkpoint.id.0,
         checkpoint_position: checkpoint.position.0,
-        failure_reason: String::new(),
         generation: checkpoint.generation,
+        ..values::Checkpoint::of(checkpoint.id)
     };
     p.respond(command.key, intent, value.clone());
     p.event(command.key, intent, value)
@@ -142,7 +141,7 @@ fn in_progress(
     p: &Processing,
     value: &values::Checkpoint,
 ) -> Result<std::result::Result<Backup, Rejection>> {
-    let id = CheckpointId(value.checkpoint_id);
+    let id = value.id();
     Ok(match backups::get(p.txn, id)? {
         Some(backup) if backup.status == BackupStatus::InProgress => Ok(backup),
         Some(_) => Err(Rejection::invalid_state(format!(
@@ -162,10 +161,9 @@ fn conclude(
     reason: &str,
 ) {
     let value = values::Checkpoint {
-        checkpoint_id: backup.id.0,
         checkpoint_position: backup.position.0,
         failure_reason: reason.to_owned(),
-        ..Default::default()
+        ..values::Checkpoint::of(backup.id)
     };
     p.event(command.key, intent, value.clone());
     p.respond(command.key, intent, value);

@@ -202,7 +202,10 @@ fn announced(p: &mut Processing, value: &Scale) -> Result<()> {
         return Ok(());
     };
     let inherited = Checkpoint {
-        id: CheckpointId(value.checkpoint_id),
+        id: CheckpointId {
+            number: value.checkpoint_id,
+            base: value.checkpoint_base,
+        },
         generation: value.generation,
         position,
     };

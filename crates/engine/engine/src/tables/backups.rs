@@ -54,6 +54,8 @@ struct Stored {
     failure_reason: String,
     #[prost(uint32, optional, tag = "5")]
     partition_count: Option<u32>,
+    #[prost(uint32, tag = "6")]
+    base: u32,
 }
 
 impl Stored {
@@ -74,7 +76,11 @@ impl Stored {
 }
 
 fn key(id: CheckpointId) -> TableKey {
-    TableKey::new(prefix::BACKUPS).i64(id.0)
+    let key = TableKey::new(prefix::BACKUPS).i64(id.number);
+    match id.base {
+        0 => key,
+        base => key.i64(base.into()),
+    }
 }
 
 /// A backup, if it is running or has failed.
@@ -88,7 +94,11 @@ pub fn all(state: &dyn Read) -> Result<Vec<Backup>, StateError> {
     let mut found = Vec::new();
     scan(state, &TableKey::new(prefix::BACKUPS), |key, value| {
         let stored: Stored = decode(key, value)?;
-        found.push(stored.into_backup(CheckpointId(KeyReader::new(key).i64())));
+        let id = CheckpointId {
+            number: KeyReader::new(key).i64(),
+            base: stored.base,
+        };
+        found.push(stored.into_backup(id));
         Ok(Visit::Next)
     })?;
     Ok(found)
@@ -106,6 +116,7 @@ pub(crate) fn set(txn: &mut dyn Txn, backup: &Backup) {
         failed,
         failure_reason,
         partition_count: backup.partition_count,
+        base: backup.id.base,
     };
     put(txn, &key(backup.id), &stored);
 }

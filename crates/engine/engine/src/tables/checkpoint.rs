@@ -22,12 +22,16 @@ pub struct Checkpoint {
 impl Checkpoint {
     /// Key and value to write into a restored store.
     pub fn to_pair(&self) -> (Vec<u8>, Vec<u8>) {
-        let stored = Stored {
-            id: self.id.0,
+        (key().as_bytes().to_vec(), self.stored().encode_to_vec())
+    }
+
+    const fn stored(&self) -> Stored {
+        Stored {
+            id: self.id.number,
             position: self.position.0,
             generation: self.generation,
-        };
-        (key().as_bytes().to_vec(), stored.encode_to_vec())
+            base: self.id.base,
+        }
     }
 }
 
@@ -39,6 +43,8 @@ struct Stored {
     position: i64,
     #[prost(uint64, tag = "3")]
     generation: u64,
+    #[prost(uint32, tag = "4")]
+    base: u32,
 }
 
 fn key() -> TableKey {
@@ -50,7 +56,10 @@ pub fn latest(state: &dyn Read) -> Result<Checkpoint, StateError> {
     let stored: Option<Stored> = read(state, &key())?;
     Ok(match stored {
         Some(stored) => Checkpoint {
-            id: CheckpointId(stored.id),
+            id: CheckpointId {
+                number: stored.id,
+                base: stored.base,
+            },
             position: Position(stored.position),
             generation: stored.generation,
         },
@@ -64,13 +73,5 @@ pub fn latest(state: &dyn Read) -> Result<Checkpoint, StateError> {
 
 /// Sets the latest checkpoint.
 pub(crate) fn set(txn: &mut dyn Txn, checkpoint: Checkpoint) {
-    put(
-        txn,
-        &key(),
-        &Stored {
-            id: checkpoint.id.0,
-            position: checkpoint.position.0,
-            generation: checkpoint.generation,
-        },
-    );
+    put(txn, &key(), &checkpoint.stored());
 }

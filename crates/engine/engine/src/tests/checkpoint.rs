@@ -15,6 +15,7 @@ fn command(intent: CheckpointIntent, id: i64, reason: &str) -> Command {
         checkpoint_position: -1,
         failure_reason: reason.to_owned(),
         generation: 0,
+        base: 0,
     };
     Command::new(Key::NONE, intent, value)
 }
@@ -25,7 +26,7 @@ fn create(id: i64) -> Command {
 
 fn latest(world: &World) -> (i64, i64) {
     let Checkpoint { id, position, .. } = checkpoint::latest(world.content(1)).unwrap();
-    (id.0, position.0)
+    (id.number, position.0)
 }
 
 fn answered(answer: &Command) -> (Intent, i64, i64) {
@@ -80,7 +81,7 @@ fn only_a_higher_id_creates_a_checkpoint() {
             "create {id}"
         );
         assert_eq!(latest(&world), (latest_id, position), "create {id}");
-        let created = (intent == CheckpointIntent::Created).then_some(CheckpointId(id));
+        let created = (intent == CheckpointIntent::Created).then_some(CheckpointId::new(id));
         assert_eq!(outcome.checkpoint, created, "create {id}");
         assert!(outcome.responses.is_empty(), "nobody asked");
     }
@@ -108,7 +109,7 @@ fn a_client_is_answered_with_the_event() {
 fn a_checkpoint_begins_a_backup() {
     let mut world = World::new(1, 0);
     world.evaluate(1, Input::Internal(create(4)));
-    let backup = backups::get(world.content(1), CheckpointId(4))
+    let backup = backups::get(world.content(1), CheckpointId::new(4))
         .unwrap()
         .unwrap();
     assert_eq!(backup.status, BackupStatus::InProgress);
@@ -195,10 +196,10 @@ fn only_the_latest_failed_backups_keep_their_reasons() {
     assert_eq!(all.len(), limits::FAILED_BACKUPS_MAX + 1);
     assert_eq!(
         (all[0].id, &all[0].status),
-        (CheckpointId(1), &BackupStatus::InProgress),
+        (CheckpointId::new(1), &BackupStatus::InProgress),
         "what is in progress stays"
     );
-    assert_eq!(all[1].id, CheckpointId(3));
+    assert_eq!(all[1].id, CheckpointId::new(3));
     assert_eq!(
         all.last().unwrap().status,
         BackupStatus::Failed {
@@ -221,5 +222,8 @@ fn a_reset_forgets_failed_backups_and_keeps_running_ones() {
     }
     assert_eq!(latest(&world), (-1, -1));
     let left = backups::all(world.content(1)).unwrap();
-    assert!(left.iter().map(|backup| backup.id.0).eq([5]), "{left:?}");
+    assert!(
+        left.iter().map(|backup| backup.id.number).eq([5]),
+        "{left:?}"
+    );
 }

@@ -27,7 +27,7 @@ use crate::behaviours::channel;
 use crate::engine::Input;
 use crate::tables::{channels, checkpoint};
 
-const THE_CHECKPOINT: CheckpointId = CheckpointId(1);
+const THE_CHECKPOINT: CheckpointId = CheckpointId::new(1);
 
 /// Highest id of a cut.
 const CUT_MAX: i64 = 2;
@@ -174,12 +174,12 @@ impl Model {
         }
         for id in 1..=self.evaluators.len() as u32 {
             let highest = match self.kind {
-                Kind::Checkpoint => THE_CHECKPOINT.0,
+                Kind::Checkpoint => THE_CHECKPOINT.number,
                 Kind::Cuts => CUT_MAX,
             };
             for taken in 1..=highest {
                 let mut then = moment.clone();
-                self.take(&mut then, id, CheckpointId(taken));
+                self.take(&mut then, id, CheckpointId::new(taken));
                 next.push(then);
             }
             let mut then = moment.clone();
@@ -204,7 +204,7 @@ impl Model {
         moment.network.insert(InFlight {
             source,
             target,
-            checkpoint: checkpoint.0,
+            checkpoint: checkpoint.number,
             carried,
         });
     }
@@ -231,7 +231,7 @@ impl Model {
     fn latest(&self, node: &Node) -> CheckpointId {
         match self.kind {
             Kind::Checkpoint => checkpoint_of(&node.content),
-            Kind::Cuts => CheckpointId(node.cuts.len() as i64),
+            Kind::Cuts => CheckpointId::new(node.cuts.len() as i64),
         }
     }
 
@@ -243,10 +243,10 @@ impl Model {
         }
         if self.kind == Kind::Cuts {
             let content = node.content.clone();
-            return node.cuts.resize(checkpoint.0 as usize, content);
+            return node.cuts.resize(checkpoint.number as usize, content);
         }
         let value = values::Checkpoint {
-            checkpoint_id: checkpoint.0,
+            checkpoint_id: checkpoint.number,
             ..Default::default()
         };
         let create = Command::new(Key::NONE, CheckpointIntent::Create, value);
@@ -267,7 +267,7 @@ impl Model {
             checkpoint,
             ref carried,
         } = *in_flight;
-        self.take(moment, target, CheckpointId(checkpoint));
+        self.take(moment, target, CheckpointId::new(checkpoint));
         let body = match *carried {
             Carried::Command(number) => EnvelopeBody::Command {
                 number,
@@ -277,7 +277,7 @@ impl Model {
         };
         let envelope = Envelope {
             source: PartitionId(source),
-            checkpoint_id: CheckpointId(checkpoint),
+            checkpoint_id: CheckpointId::new(checkpoint),
             generation: 0,
             body,
             cut: CutId::NONE,

@@ -9,8 +9,14 @@ use skep_protocol::values::{
 use super::writer::Object;
 
 pub(super) fn checkpoint(object: &mut Object<'_>, value: &Checkpoint) {
+    // A base backup has no id of the backup API.
+    let id = if value.base > 0 {
+        -1
+    } else {
+        value.checkpoint_id
+    };
     object
-        .number("checkpointId", value.checkpoint_id)
+        .number("checkpointId", id)
         .number("checkpointPosition", value.checkpoint_position);
 }
 

@@ -8,6 +8,7 @@ use skep_backup::{BackupId, BackupStatus, RetryPolicy, delete_backup};
 use skep_backup_service::operations::{Checkpoints, TakeError, all_backups, take};
 use skep_backup_service::scheduler::cluster::Cluster;
 use skep_backup_service::scheduler::plan::Latest;
+use skep_protocol::Feature;
 
 use crate::management::ManagedNode;
 use crate::management::recovery::{self, KEEPING};
@@ -28,6 +29,13 @@ impl Cluster for ManagedNode {
 
     fn may_delete(&self) -> bool {
         self.router.local.node.clock.allows_deletion() && !self.restores_history()
+    }
+
+    fn has_base_ids(&self) -> bool {
+        self.router
+            .view
+            .feature_level()
+            .supports(Feature::BaseBackups)
     }
 
     fn latest(&self) -> BoxFuture<'_, Result<Latest, RequestError>> {
@@ -69,7 +77,7 @@ impl Cluster for ManagedNode {
             match take(self, id, STORE_TIMEOUT).await {
                 Ok(()) => Ok(true),
                 // With the same id, another keeper was faster.
-                Err(TakeError::Stale { latest, .. }) => Ok(latest == id.0),
+                Err(TakeError::Stale { latest, .. }) => Ok(latest == id),
                 Err(error) => Err(RequestError::Failed(error.message())),
             }
         })

@@ -15,7 +15,7 @@ use skep_partition::Bookkeeping;
 use skep_protocol::{Feature, NodeId, PartitionId};
 pub use skep_recovery::planning::refused;
 use skep_system::clock::now_ms;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tracing::{error, info, warn};
 
 use crate::management::ManagedNode;
@@ -23,8 +23,10 @@ use crate::operations::admin_of;
 
 /// The partition whose leader keeps the backups.
 pub const KEEPING: PartitionId = PartitionId(1);
-/// How long the last assessment may delay a stop.
+/// How long a base backup, and the last assessment, may each delay a stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+/// How often a stopping broker looks for the base backup.
+const BASE_POLL: Duration = Duration::from_millis(200);
 const NO_ANSWER: &str = "it does not answer";
 /// How long another broker may take for its report.
 pub const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -138,48 +140,88 @@ pub async fn status(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryS
     assess(node, time_limit).await
 }
 
+/// Whether the backup store has the work of a broker that has stopped.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FinalArchiving {
+    /// It has, or the broker had nothing to archive.
+    Complete,
+    /// It may lack acknowledged work. The log has the reason.
+    Failed,
+}
+
 /// Archives all acknowledged work before the broker stops, or logs why it cannot be restored.
-pub async fn archive_the_rest(node: &ManagedNode) {
+pub async fn archive_the_rest(node: &ManagedNode) -> FinalArchiving {
     // The others have left this broker's data behind, or it has none.
     if node.membership.departure().now_or_never().is_some() || node.membership.hold().is_some() {
-        return;
+        return FinalArchiving::Complete;
     }
     if !node.keeper.continuous || node.store.is_none() {
-        return;
+        return FinalArchiving::Complete;
     }
     if node.site.demoted().now_or_never().is_some() {
         // The log is closed, and the other brokers stop too, so none needs the leaderships.
-        return node.router.local.leave();
+        node.router.local.leave();
+        return FinalArchiving::Complete;
     }
     let scope = match node.in_place.switched().now_or_never() {
         Some(()) => Scope::Cluster,
         None => Scope::Broker,
     };
+    if scope == Scope::Broker {
+        let _ = timeout(STOP_TIMEOUT, await_base(node)).await;
+    }
     // The drain logs its own failure.
     if drain(&node.router, &node.cluster.layout(), scope)
         .await
-        .is_ok()
-        && node.site.superseded().now_or_never().is_none()
-        && let Ok(status) = assess(node, STOP_TIMEOUT).await
+        .is_err()
     {
-        // Other leaders may have stopped since the drain, which is no loss.
-        match status.restorable || status.base_backup_id.is_some() && !status.needs_backup {
-            true => info!("final archiving is complete: the log archive has all acknowledged work"),
-            false
-                if status
-                    .problem
-                    .as_ref()
-                    .is_some_and(|it| it.ends_with(NO_ANSWER)) =>
-            {
-                warn!(
-                    "final archiving has ended, but the store was too slow to confirm a restore point. Check 'skep backup timeline --store' before you delete the data directories"
-                )
-            }
-            false => error!(
-                reason = status.problem,
-                "final archiving failed: the archived work may not be restorable. Keep the data directories until the cluster runs again and has taken a backup"
-            ),
-        }
+        return FinalArchiving::Failed;
+    }
+    if node.site.superseded().now_or_never().is_some() {
+        return FinalArchiving::Complete;
+    }
+    let Ok(status) = assess(node, STOP_TIMEOUT).await else {
+        return FinalArchiving::Complete;
+    };
+    // Other leaders may have stopped since the drain, which is no loss.
+    if status.restorable || status.base_backup_id.is_some() && !status.needs_backup {
+        info!("final archiving is complete: the log archive has all acknowledged work");
+        return FinalArchiving::Complete;
+    }
+    if status
+        .problem
+        .as_ref()
+        .is_some_and(|it| it.ends_with(NO_ANSWER))
+    {
+        warn!(
+            "final archiving has ended, but the store was too slow to confirm a restore point. Check 'skep backup timeline --store' before you delete the data directories"
+        );
+    } else {
+        error!(
+            reason = status.problem,
+            "final archiving failed: the archived work may not be restorable. Keep the data directories until the cluster runs again and has taken a backup"
+        );
+    }
+    FinalArchiving::Failed
+}
+
+/// Waits for a base backup that is due, as in the first seconds of a cluster: the archive is of no
+/// use without it.
+async fn await_base(node: &ManagedNode) {
+    if node
+        .metrics
+        .kept
+        .recovery()
+        .is_some_and(|last| !last.needs_backup)
+    {
+        return;
+    }
+    while node.router.view.leader(KEEPING).is_some()
+        && let Ok(status) = assess(node, STOP_TIMEOUT).await
+        && status.needs_backup
+        && !status.restorable
+    {
+        sleep(BASE_POLL).await;
     }
 }
 

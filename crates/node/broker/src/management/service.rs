@@ -102,7 +102,8 @@ fn failed(error: impl ToString) -> RequestError {
 
 impl Service for AdminService {
     async fn take_backup(&self, request: admin::TakeBackup) -> Reply<()> {
-        let taken = operations::take(&*self.node, BackupId(request.id), self.store_timeout).await;
+        let taken =
+            operations::take(&*self.node, BackupId::new(request.id), self.store_timeout).await;
         self.node.metrics.kept.note_store_change();
         match (taken, &self.node.store) {
             (Err(refusal), Some(store)) => {
@@ -120,11 +121,16 @@ impl Service for AdminService {
         }
         let taken = operations::take_next(&*self.node, self.store_timeout).await;
         self.node.metrics.kept.note_store_change();
-        Ok(taken?.0)
+        Ok(taken?.number)
     }
 
     async fn get_backup(&self, request: admin::GetBackup) -> Reply<admin::Backup> {
-        operations::get_backup(&*self.node, BackupId(request.id), self.store_timeout).await
+        operations::get_backup(&*self.node, request.id, self.store_timeout).await
+    }
+
+    async fn list_all_backups(&self, _: admin::ListAllBackups) -> Reply<Vec<admin::Backup>> {
+        let all = operations::all_backups(&*self.node, "").await?;
+        Ok(all.into_iter().map(operations::backup).collect())
     }
 
     async fn list_backups(&self, request: admin::ListBackups) -> Reply<Vec<admin::Backup>> {
@@ -133,7 +139,7 @@ impl Service for AdminService {
 
     async fn delete_backup(&self, request: admin::DeleteBackup) -> Reply<()> {
         self.node.site.check_unfenced()?;
-        let deleted = self.node.delete_backup(BackupId(request.id)).await;
+        let deleted = self.node.delete_backup(request.id).await;
         self.node.metrics.kept.note_store_change();
         deleted
     }

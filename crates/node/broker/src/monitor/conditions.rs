@@ -128,6 +128,12 @@ impl Findings {
         }
         self.check_exporters(router, exporters);
         self.check_archives(router, config);
+        if let Some(reason) = config.backup.why_unprotected().filter(|_| !config.is_drill) {
+            self.add(
+                Kind::NotBackedUp,
+                format!("Nothing is backed up, because {reason}"),
+            );
+        }
         let (clock, observed) = (&local.node.clock, local.observations.lock());
         let own = &observed.own;
         if own.sync_ms >= 2 * SLOW_MS {

@@ -11,7 +11,7 @@ use skep_admin::{
     RequestError, Response,
 };
 use skep_backup::history::{Planner, Search};
-use skep_backup::{BackupError, BackupId, BackupStatus, RetryPolicy, read_status};
+use skep_backup::{BackupError, BackupStatus, RetryPolicy, read_status};
 use skep_backup_service::operations::backup;
 use skep_blob::BlobRef;
 use skep_partition::Bookkeeping;
@@ -140,13 +140,19 @@ impl Standby {
         let failed = |error: BackupError| RequestError::Failed(error.to_string());
         Ok(match request {
             Request::GetBackup(request) => {
-                let status = read_status(store, BackupId(request.id), count, now, &search.retry);
+                let status = read_status(store, request.id, count, now, &search.retry);
                 Response::GetBackup(backup(status.await.map_err(failed)?))
             }
             Request::ListBackups(request) => {
                 let listed = BackupStatus::list(&request.prefix, store, count, now, &search.retry);
-                let (all, _) = listed.await.map_err(failed)?;
+                let (mut all, _) = listed.await.map_err(failed)?;
+                all.retain(|status| !status.backup_id.is_base());
                 Response::ListBackups(all.into_iter().map(backup).collect())
+            }
+            Request::ListAllBackups(_) => {
+                let listed = BackupStatus::list("", store, count, now, &search.retry);
+                let (all, _) = listed.await.map_err(failed)?;
+                Response::ListAllBackups(all.into_iter().map(backup).collect())
             }
             Request::GetBackupHistory(request) => {
                 let since = request
@@ -181,12 +187,12 @@ impl Standby {
             data_until_ms: status.data_until_ms(),
             lag_ms: status.lag_ms(now_ms()),
             delay_ms: self.config.standby.delay.as_millis() as u64,
-            loading_backup_id: status.loading.map(|id| id.0),
+            loading_backup_id: status.loading,
             verification: Verification {
                 matched: verified.matched,
                 mismatched: verified.mismatched,
                 skipped: verified.skipped,
-                last_backup_id: verified.last_match.map(|(id, _)| id.0),
+                last_backup_id: verified.last_match.map(|(id, _)| id),
                 last_matched_ms: verified.last_match.map(|(_, time)| time),
                 mismatch: verified.mismatch.clone().map(|(_, how)| how),
             },

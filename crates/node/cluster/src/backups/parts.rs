@@ -233,7 +233,7 @@ impl BackupParts {
         task: BackupTask,
         (cancel, hurry): (&Cancel, &Cancel),
     ) -> PartState {
-        let id = BackupId(backup.checkpoint_id.0 as u64);
+        let id = BackupId::from(backup.checkpoint_id);
         let base = lock(&self.notes).begin(id, &backup.written_at());
         let content = Arc::new(SnapshotContent::of_backup(Arc::new(backup.view.clone())));
         let state = match task {
@@ -358,7 +358,7 @@ impl BackupParts {
         self.completed(generation, backup_id, index);
         info!(
             partition = manifest.identity.partition.0,
-            backup = backup_id.0,
+            backup = %backup_id,
             chunks = manifest.chunks.len(),
             uploaded_chunks = stats.chunks_uploaded,
             uploaded_bytes = stats.bytes_uploaded,
@@ -369,21 +369,21 @@ impl BackupParts {
         if stats.chunks_lost > 0 {
             warn!(
                 partition = manifest.identity.partition.0,
-                backup = backup_id.0,
+                backup = %backup_id,
                 chunks = stats.chunks_lost,
                 "chunks of earlier backups were missing in the backup store and have been uploaded again. This backup can be restored; check earlier ones with 'skep backup verify'. Make sure that no rule of the bucket deletes or archives objects below the base path"
             );
         }
         match complete_backup(&**store, backup_id, &options.retry).await {
             Ok(Some(_)) => info!(
-                backup = backup_id.0,
+                backup = %backup_id,
                 "the backup of all partitions is complete"
             ),
             Ok(None) => {}
             // The partition's backup is complete; readers compute a missing cluster manifest
             // themselves.
             Err(error) => {
-                warn!(backup = backup_id.0, %error, "the cluster manifest could not be written; the backup is complete without it");
+                warn!(backup = %backup_id, %error, "the cluster manifest could not be written; the backup is complete without it");
             }
         }
         let published = self.published.fetch_add(1, Ordering::Relaxed) + 1;
@@ -401,7 +401,7 @@ impl BackupParts {
     pub fn give_up(&self, id: CheckpointId) {
         if let Some(part) = lock(&self.parts).remove(&id) {
             part.cancel.cancel();
-            lock(&self.notes).ended(BackupId(id.0 as u64));
+            lock(&self.notes).ended(BackupId::from(id));
         }
     }
 
@@ -435,7 +435,7 @@ impl BackupParts {
         let spread = self.settings.cluster.layout().routing.message_partitions;
         PartitionIdentity {
             cluster_id: self.settings.cluster_id.clone(),
-            backup_id: BackupId(backup.checkpoint_id.0 as u64),
+            backup_id: BackupId::from(backup.checkpoint_id),
             partition: skep_backup::PartitionId(backup.partition.0),
             partition_count,
             message_partitions: (spread < partition_count).then_some(spread),
@@ -455,7 +455,7 @@ impl BackupParts {
 fn goes_without_index(backup: &FrozenBackup, reason: &str) {
     warn!(
         partition = backup.partition.0,
-        backup = backup.checkpoint_id.0,
+        backup = %backup.checkpoint_id,
         reason,
         "the backup goes without the index: after a restore, searches find what existed at the checkpoint, but nothing that had ended"
     );
@@ -484,7 +484,7 @@ mod tests {
         let overlay = Overlay::new(Arc::new(MemoryStore::default()));
         FrozenBackup {
             partition: PartitionId(1),
-            checkpoint_id: CheckpointId(7),
+            checkpoint_id: CheckpointId::new(7),
             generation: 0,
             position: Position(9),
             epoch: Epoch(1),
@@ -548,14 +548,14 @@ mod tests {
             hurry: Cancel::new(),
             state,
         };
-        lock(&parts.parts).insert(CheckpointId(7), part);
+        lock(&parts.parts).insert(CheckpointId::new(7), part);
         let mut comparing = parts.work(frozen(), BackupTask::Compare).boxed();
         assert!(futures::poll!(&mut comparing).is_pending());
         let stored = done(&parts, BackupTask::Store).await;
         assert!(matches!(stored, PartState::Stored(_)), "{stored:?}");
         comparison.send_replace(PartState::Failed("it was cancelled".to_owned()));
         assert!(matches!(comparing.await, PartState::Failed(_)));
-        parts.publish(CheckpointId(7)).await.unwrap();
+        parts.publish(CheckpointId::new(7)).await.unwrap();
     }
 
     /// For each call of a store, whether it was background work.
@@ -575,7 +575,7 @@ mod tests {
         let (store, calls) = (Arc::new(MemoryBlobStore::new()), Arc::<Calls>::default());
         let parts = parts_in(Arc::new(GuardedStore::new(store, calls.clone())));
         done(&parts, BackupTask::Store).await;
-        parts.publish(CheckpointId(7)).await.unwrap();
+        parts.publish(CheckpointId::new(7)).await.unwrap();
         let calls = lock(&calls.0);
         assert!(calls.len() > 5 && !calls.contains(&false), "{calls:?}");
     }
@@ -601,12 +601,12 @@ mod tests {
         std::fs::write(&store, "").unwrap();
         let failed = done(&parts, BackupTask::Store).await;
         assert!(matches!(failed, PartState::Failed(_)), "{failed:?}");
-        parts.publish(CheckpointId(7)).await.unwrap_err();
+        parts.publish(CheckpointId::new(7)).await.unwrap_err();
 
         std::fs::remove_file(&store).unwrap();
         std::fs::create_dir(&store).unwrap();
         let compared = done(&parts, BackupTask::Compare).await;
-        parts.publish(CheckpointId(7)).await.unwrap_err();
+        parts.publish(CheckpointId::new(7)).await.unwrap_err();
         let stored = done(&parts, BackupTask::Store).await;
         let (PartState::Compared(root), PartState::Stored(draft)) = (&compared, &stored) else {
             panic!("{compared:?}, {stored:?}");
@@ -615,9 +615,9 @@ mod tests {
         assert_eq!(draft.manifest.restored_time_ms(), TIME as u64);
         assert!(draft.manifest.created_at_ms > TIME as u64);
         for _ in 0..2 {
-            parts.publish(CheckpointId(7)).await.unwrap();
+            parts.publish(CheckpointId::new(7)).await.unwrap();
         }
-        parts.give_up(CheckpointId(7));
-        parts.publish(CheckpointId(7)).await.unwrap_err();
+        parts.give_up(CheckpointId::new(7));
+        parts.publish(CheckpointId::new(7)).await.unwrap_err();
     }
 }

@@ -532,7 +532,7 @@ impl Exporter for Indexer {
             && self.is_backed_up
             && is_of_backup(record.record_type, record.intent)
         {
-            let id = CheckpointId(value.checkpoint_id);
+            let id = CheckpointId::new(value.checkpoint_id);
             match record.intent {
                 // It is the last record of its log entry.
                 Intent::Checkpoint(CheckpointIntent::Created) => {

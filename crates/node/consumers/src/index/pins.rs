@@ -44,6 +44,14 @@ const OPENING_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often it looks.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
+/// The beginning of a pinned index's name. Names sort as their checkpoints do.
+fn name_prefix(checkpoint: CheckpointId) -> String {
+    match checkpoint.base {
+        0 => format!("{:020}-", checkpoint.number),
+        base => format!("{:020}.{base:010}-", checkpoint.number),
+    }
+}
+
 /// The pinned indexes of a partition.
 pub struct Pins {
     /// The partition's index.
@@ -166,7 +174,7 @@ impl Pins {
 
     /// Ids are used again after a restore, positions with them are not.
     fn path(&self, checkpoint: CheckpointId, position: Position) -> PathBuf {
-        let name = format!("{:020}-{}", checkpoint.0, position.0);
+        let name = format!("{}{}", name_prefix(checkpoint), position.0);
         self.directory.join(name)
     }
 
@@ -193,7 +201,7 @@ impl Pins {
 
     /// The backup of a checkpoint has ended.
     pub fn release(&self, checkpoint: CheckpointId) {
-        let begin = format!("{:020}-", checkpoint.0);
+        let begin = name_prefix(checkpoint);
         let is_of = |path: &&PathBuf| {
             let name = path.file_name().unwrap_or_default();
             name.to_string_lossy().starts_with(&begin)

@@ -15,6 +15,7 @@ use crate::failure::{Code, Failure};
 use crate::http::Management;
 
 const BACKUPS: &str = "/actuator/backups";
+const ALL_BACKUPS: &str = "/actuator/backups?all=true";
 const STATE: &str = "/actuator/backupRuntime/state";
 const RECOVERY: &str = "/actuator/backupRecovery";
 const TIMELINES: &str = "/actuator/backupTimelines";
@@ -70,8 +71,11 @@ impl Api {
     /// Takes a backup with the next free id, and returns the id.
     pub async fn take_next(&self) -> Result<BackupId, Failure> {
         let all = self.list().await?;
-        let highest = all.iter().map(|report| report.backup_id).max();
-        let mut id = BackupId(highest.unwrap_or(0).saturating_add(1)).min(BackupId::MAX);
+        let highest = all
+            .iter()
+            .filter_map(|report| report.backup_id.of_api())
+            .max();
+        let mut id = BackupId::new(highest.unwrap_or(0).saturating_add(1)).min(BackupId::MAX);
         for _ in 1..TAKES_MAX {
             match self.try_take(id).await? {
                 Ok(()) => return Ok(id),
@@ -79,7 +83,7 @@ impl Api {
                 // backup meanwhile.
                 Err(Refused {
                     next: Some(next), ..
-                }) if next > id.0 => id = BackupId(next),
+                }) if next > id.number => id = BackupId::new(next),
                 Err(refused) => return Err(refused.failure),
             }
         }
@@ -100,7 +104,7 @@ impl Api {
     }
 
     pub async fn list(&self) -> Result<Vec<Report>, Failure> {
-        let (status, body) = self.call(Method::GET, BACKUPS, None).await?;
+        let (status, body) = self.call(Method::GET, ALL_BACKUPS, None).await?;
         parse(status, &body)
     }
 
@@ -216,7 +220,7 @@ impl Refusal {
             digits.parse::<u64>().ok()
         };
         let next = number_after(NEXT_IS).or_else(|| number_after(LATEST_IS)?.checked_add(1));
-        next.filter(|next| *next <= BackupId::MAX.0)
+        next.filter(|next| *next <= BackupId::MAX.number)
     }
 }
 
@@ -251,7 +255,10 @@ mod tests {
                 "createdAt":"2026-01-01T00:00:00Z","checkpointPosition":17,"new":1}],"partitions":[]}"#,
         );
         let report: Report = parse(StatusCode::OK, &body).unwrap();
-        assert_eq!((report.backup_id, report.state.as_str()), (3, "COMPLETED"));
+        assert_eq!(
+            (report.backup_id.number, report.state.as_str()),
+            (3, "COMPLETED")
+        );
         assert_eq!(report.details[0].checkpoint_position, Some(17));
     }
 

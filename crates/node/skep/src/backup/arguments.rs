@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use skep_backup::{BackupId, Sample};
 
 use crate::backup::find::FindArguments;
-use crate::backup::reference::{BackupReference, backup_id, stored_reference};
+use crate::backup::reference::{BackupReference, new_backup_id, stored_reference};
 use crate::cli::{TlsArguments, duration};
 use crate::instances::GuardArguments;
 use crate::instances::since;
@@ -158,7 +158,7 @@ pub enum BackupCommand {
     #[command(after_help = "Examples:\n  skep backup take\n  skep backup take 20260101 --wait")]
     Take {
         /// Id of the new backup, a positive number [default: the next free one]
-        #[arg(value_parser = backup_id)]
+        #[arg(value_parser = new_backup_id)]
         id: Option<BackupId>,
         /// Wait until it is completed or has failed
         #[arg(long)]

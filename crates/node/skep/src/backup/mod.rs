@@ -6,7 +6,6 @@ mod check_store;
 mod choose;
 mod copy;
 pub mod find;
-mod first_backup;
 mod keys;
 mod progress;
 mod reference;
@@ -28,7 +27,6 @@ use skep_backup_service::scheduler::retention::Decided;
 pub use crate::backup::api::Api;
 pub use crate::backup::arguments::BackupArguments;
 use crate::backup::arguments::{BackupCommand, BackupSource};
-pub use crate::backup::first_backup::await_first_backup;
 pub use crate::backup::reference::{BackupReference, backup_reference};
 use crate::backup::report::Report;
 pub use crate::backup::schedule::{recovery_line, rough_ms};
@@ -74,11 +72,15 @@ impl Backend {
         abandoned
     }
 
-    /// The id of the given backup.
+    /// The id of the given backup. A base backup is the latest only if there is no other.
     async fn find(&self, named: BackupReference) -> Result<BackupId, Failure> {
         match named {
             BackupReference::Id(id) => Ok(id),
-            BackupReference::Latest => reference::highest(&self.list().await?, |_| true),
+            BackupReference::Latest => {
+                let all = self.list().await?;
+                let asked_for = reference::highest(&all, |one| !one.backup_id.is_base());
+                asked_for.or_else(|_| reference::highest(&all, |_| true))
+            }
         }
     }
 
@@ -271,7 +273,12 @@ async fn reset_state(source: &BackupSource, guard: &GuardArguments) -> Result<()
         };
     }
     api.reset_state().await?;
-    let highest = api.list().await?.iter().map(|one| one.backup_id).max();
+    let highest = api
+        .list()
+        .await?
+        .iter()
+        .filter_map(|one| one.backup_id.of_api())
+        .max();
     let line = match highest {
         _ if source.json => serde_json::json!({"highestBackupId": highest}).to_string(),
         Some(id) => format!(

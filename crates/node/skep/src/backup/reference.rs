@@ -1,6 +1,6 @@
 //! References to backups: an id, or the latest one.
 
-use skep_backup::BackupId;
+use skep_admin::{BackupId, InvalidBackupId};
 
 use crate::backup::report::Report;
 use crate::failure::{Code, Failure};
@@ -18,13 +18,18 @@ pub enum BackupReference {
     Latest,
 }
 
-/// Parses the id of a backup.
-pub fn backup_id(text: &str) -> Result<BackupId, String> {
+/// Parses the id for a new backup.
+pub fn new_backup_id(text: &str) -> Result<BackupId, String> {
     match text.parse::<i64>() {
-        Ok(id) if id > 0 => Ok(BackupId(id.unsigned_abs())),
-        Ok(0) => Err("0 is the base backup of 'skep dev', which is restored by time with --to; a backup id is a whole number from 1 to 9223372036854775807".to_owned()),
-_ => Err("a backup id is a whole number from 1 to 9223372036854775807".to_owned()),
+        Ok(id) if id > 0 => Ok(BackupId::new(id.unsigned_abs())),
+        _ => Err("a backup id is a whole number from 1 to 9223372036854775807".to_owned()),
     }
+}
+
+/// Parses the id of a backup, which may be a base backup.
+pub fn backup_id(text: &str) -> Result<BackupId, String> {
+    let id = text.parse().ok().filter(|id| *id > BackupId::new(0));
+    id.ok_or_else(|| InvalidBackupId.to_string())
 }
 
 /// Parses the id of a backup, or `latest`.
@@ -36,10 +41,10 @@ pub fn backup_reference(text: &str) -> Result<BackupReference, String> {
     Ok(BackupReference::Id(id))
 }
 
-/// The same, or 0 for the first base backup of `skep dev`.
+/// The same, or 0 which `skep dev` of release 0.3.0 has stored.
 pub fn stored_reference(text: &str) -> Result<BackupReference, String> {
     match text {
-        "0" => Ok(BackupReference::Id(BackupId::INITIAL)),
+        "0" => Ok(BackupReference::Id(BackupId::new(0))),
         _ => backup_reference(text),
     }
 }
@@ -47,7 +52,7 @@ pub fn stored_reference(text: &str) -> Result<BackupReference, String> {
 /// The highest id of the backups that `counts` accepts.
 pub fn highest(all: &[Report], counts: impl Fn(&Report) -> bool) -> Result<BackupId, Failure> {
     let counting = all.iter().filter(|report| counts(report));
-    let highest = counting.map(|report| BackupId(report.backup_id)).max();
+    let highest = counting.map(|report| report.backup_id).max();
     highest.ok_or_else(|| {
         let text = "there is no such backup yet. 'skep backup list' lists all backups";
         Failure::new(Code::NotFound, text)
@@ -60,7 +65,7 @@ mod tests {
 
     #[test]
     fn a_backup_is_named_by_its_id_or_as_the_latest() {
-        let id = |id| Ok(BackupReference::Id(BackupId(id)));
+        let id = |id| Ok(BackupReference::Id(BackupId::new(id)));
         assert_eq!(backup_reference("7"), id(7));
         assert_eq!(backup_reference("9223372036854775807"), id(i64::MAX as u64));
         assert_eq!(backup_reference("latest"), Ok(BackupReference::Latest));

@@ -143,7 +143,7 @@ mod tests {
     fn a_rehearsal_says_what_would_be_missing() {
         let running = (1..=7).map(|count| (format!("p{count}"), count));
         let rehearsed = Rehearsed {
-            backup: BackupId(7),
+            backup: BackupId::new(7),
             taken_at_ms: 1_769_817_600_000,
             continued_until_ms: None,
             partitions: 3,

@@ -3,6 +3,7 @@
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
+use skep_admin::BackupId;
 use skep_backup::{BackupState, BackupStatus, PartitionStatus};
 
 use crate::failure::Failure;
@@ -17,7 +18,7 @@ pub const INDEX_OMITTED: &str = "It lacks an index, so a restore would lose ende
 #[serde(rename_all = "camelCase")]
 pub struct Report {
     /// Its id.
-    pub backup_id: u64,
+    pub backup_id: BackupId,
     /// The aggregated state of all partitions.
     pub state: String,
     /// The reason, if the backup has failed.
@@ -80,7 +81,7 @@ pub struct PartitionReport {
 impl From<&BackupStatus> for Report {
     fn from(status: &BackupStatus) -> Report {
         Report {
-            backup_id: status.backup_id.0,
+            backup_id: status.backup_id,
             state: status.state.as_str().to_owned(),
             failure_reason: status.failure_reason.clone(),
             last_verified_at: timestamp(status.verified.map(|verified| verified.at_ms)),
@@ -287,7 +288,10 @@ mod tests {
         first.checkpoint_position = Some(42);
         let mut second = PartitionStatus::new(PartitionId(2), BackupState::Failed);
         second.failure_reason = Some("the bucket is gone".to_owned());
-        Report::from(&BackupStatus::aggregate(BackupId(7), vec![first, second]))
+        Report::from(&BackupStatus::aggregate(
+            BackupId::new(7),
+            vec![first, second],
+        ))
     }
 
     #[test]
@@ -336,7 +340,7 @@ mod tests {
             (Some(false), "DAMAGED\n", "--repair"),
         ] {
             let partition = PartitionStatus::new(PartitionId(1), BackupState::Completed);
-            let mut status = BackupStatus::aggregate(BackupId(7), vec![partition]);
+            let mut status = BackupStatus::aggregate(BackupId::new(7), vec![partition]);
             status.verified = verified.map(|sound| Verification {
                 at_ms: 1_700_000_000_000,
                 sound,

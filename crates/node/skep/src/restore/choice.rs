@@ -216,7 +216,7 @@ mod tests {
             })
         };
         assert_eq!(read("", " ").unwrap(), RestoreChoice::Newest);
-        let seven = RestoreChoice::Backup(BackupReference::Id(BackupId(7)));
+        let seven = RestoreChoice::Backup(BackupReference::Id(BackupId::new(7)));
         assert_eq!(read(" 7", "").unwrap(), seven);
         assert_eq!(read("", "now").unwrap(), RestoreChoice::Newest);
         assert!(matches!(read("", "-1h"), Ok(RestoreChoice::At { .. })));

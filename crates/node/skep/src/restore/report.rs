@@ -212,7 +212,7 @@ mod tests {
             predates_documents: false,
             outcome: Outcome::Done,
             point: RestorePoint {
-                backup: BackupId(7),
+                backup: BackupId::new(7),
                 cut: CutId(cut),
             },
             place: Some(Place {

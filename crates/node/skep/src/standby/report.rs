@@ -152,7 +152,7 @@ mod tests {
     #[test]
     fn an_earlier_match_does_not_hide_a_mismatch() {
         let verification = Verification {
-            last_backup_id: Some(3),
+            last_backup_id: Some(skep_admin::BackupId::new(3)),
             mismatch: Some("partition 2\u{1b}[2J".to_owned()),
             ..Verification::default()
         };

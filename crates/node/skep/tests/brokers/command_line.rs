@@ -139,6 +139,7 @@ fn wrong_port_is_reported_with_the_service_found_there() {
 #[test]
 fn dev_has_everything_in_one_folder_for_this_machine() {
     let mut place = Place::without_store(1);
+    place.use_backup_defaults();
     for name in [
         "ZEEBE_BROKER_DATA_DIRECTORY",
         "ZEEBE_BROKER_NETWORK_HOST",
@@ -152,7 +153,7 @@ fn dev_has_everything_in_one_folder_for_this_machine() {
         gateway.contains("127.0.0.1:") && !gateway.contains("on all addresses"),
         "{gateway}"
     );
-    place.insist(&["backup", "wait", "0"]);
+    place.insist(&["backup", "wait", "0-base1"]);
     assert_eq!(broker.stop(), Some(0));
     let entries = std::fs::read_dir(place.directory.path()).unwrap();
     let names: Vec<_> = entries.map(|entry| entry.unwrap().file_name()).collect();
@@ -162,11 +163,12 @@ fn dev_has_everything_in_one_folder_for_this_machine() {
 #[test]
 fn dev_restores_the_latest_backup_and_goes_on() {
     let mut place = Place::without_store(1);
+    place.use_backup_defaults();
     place
         .variables
         .retain(|(set, _)| set != "ZEEBE_BROKER_DATA_DIRECTORY");
     let broker = Running::spawn(place.command(SKEP).arg("dev"));
-    place.insist(&["backup", "wait", "0"]);
+    place.insist(&["backup", "wait", "0-base1"]);
     write(&place, "order.bpmn", order());
     place.skep(&["deploy", "order.bpmn"]);
     place.skep(&["start", "order", "--variables", "{}"]);
@@ -203,7 +205,7 @@ fn second_dev_needs_one_option_for_its_ports() {
         [0, 1, 2].map(|offset| format!("127.0.0.1:{}", port + offset));
     place.skep(&["processes", "--rest", &rest]);
     place.skep(&["status", "--gateway", &gateway]);
-    place.insist(&["backup", "wait", "0", "--management", &management]);
+    place.insist(&["backup", "wait", "0-base1", "--management", &management]);
 }
 
 #[test]

@@ -12,8 +12,7 @@ use skep_admin::conditions::Kind;
 use skep_config::properties::PROPERTIES;
 
 /// Variables that `skep` itself and the S3 server of the compose file use.
-const OTHERS: [&str; 13] = [
-    "SKEP_DEFAULT_ON_EMPTY_START",
+const OTHERS: [&str; 12] = [
     "SKEP_COMMIT",
     "SKEP_MANAGEMENT_USERNAME",
     "SKEP_MANAGEMENT_PASSWORD",

@@ -8,6 +8,7 @@ use crate::common::{PAUSE, Place, Running, SKEP, TIMEOUT};
 fn project(partitions: u32) -> Place {
     let mut place = Place::without_store(partitions);
     place.unset("ZEEBE_BROKER_DATA_DIRECTORY");
+    place.use_backup_defaults();
     place
 }
 
@@ -41,7 +42,7 @@ pub fn await_health(place: &Place, text: &str) {
 fn backup_ids_from_1_on_belong_to_the_user() {
     let place = project(3);
     let broker = start(&place);
-    place.insist(&["backup", "wait", "0"]);
+    place.insist(&["backup", "wait", "0-base1"]);
     assert!(
         place
             .get("/actuator/backups/1")
@@ -61,32 +62,6 @@ fn backup_ids_from_1_on_belong_to_the_user() {
     }
     let _broker = start(&place);
     assert_eq!(each_once(&created, &place), 9);
-}
-
-#[test]
-fn refusal_says_that_a_base_backup_has_the_id() {
-    let place = project(1);
-    assert_eq!(start(&place).stop(), Some(0));
-    std::fs::remove_dir_all(place.directory.path().join("skep-data/data")).unwrap();
-    let _broker = start(&place);
-    place.insist(&["backup", "wait", "1"]);
-    let (status, body) = place.ask("POST", "/actuator/backups/1", "");
-    assert_eq!(status, 409, "{body}");
-    assert!(body.contains("Backup 1 was taken automatically"), "{body}");
-    back_up(&place, 2);
-}
-
-#[test]
-fn folder_with_only_manual_backups_keeps_its_next_id() {
-    let mut place = project(1);
-    place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "false");
-    let broker = start(&place);
-    back_up(&place, 1);
-    assert_eq!(broker.stop(), Some(0));
-    place.unset("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS");
-    let mut broker = start(&place);
-    broker.line("there is no continuous backup");
-    back_up(&place, 2);
 }
 
 #[test]

@@ -104,6 +104,7 @@ impl Session {
         });
         let place = &mut session.place;
         place.serve_rest();
+        place.use_backup_defaults();
         for (name, port) in [
             ("ZEEBE_BROKER_GATEWAY_NETWORK_PORT", gateway),
             ("SKEP_CLUSTER_PORT", gateway),
@@ -170,7 +171,7 @@ impl Session {
     fn await_first_backup(&self) {
         let port = self.real("9600").parse().unwrap();
         let end = Instant::now() + TIMEOUT;
-        while let (status, state) = request(port, "GET", "/actuator/backups", "")
+        while let (status, state) = request(port, "GET", "/actuator/backups?all=true", "")
             && (status >= 500 || status == 200 && !state.contains("COMPLETED"))
         {
             assert!(Instant::now() < end, "{state}");

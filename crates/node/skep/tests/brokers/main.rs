@@ -29,6 +29,7 @@ mod corpus;
 mod crash;
 mod cut_log;
 mod damage;
+mod defaults;
 mod deferred_history;
 mod deployment;
 mod dev;

@@ -48,6 +48,7 @@ pub fn clone_of_the_repository() -> Place {
     place
         .variables
         .retain(|(name, _)| name != "ZEEBE_BROKER_DATA_DIRECTORY");
+    place.use_backup_defaults();
     place.set("SKEP_PROGRAM", "target/release/skep");
     place
 }

@@ -20,7 +20,7 @@ fn partition(own: CheckpointId) -> Place {
     place.lead();
     if own != CheckpointId::NONE {
         let checkpoint = values::Checkpoint {
-            checkpoint_id: own.0,
+            checkpoint_id: own.number,
             ..Default::default()
         };
         let create = Command::new(Key::NONE, CheckpointIntent::Create, checkpoint);
@@ -81,10 +81,14 @@ fn envelope_creates_its_senders_checkpoint_before_processing() {
     let none = CheckpointId::NONE;
     let cases = [
         (none, none, None),
-        (none, CheckpointId(1), Some(CheckpointId(1))),
-        (CheckpointId(5), CheckpointId(17), Some(CheckpointId(17))),
-        (CheckpointId(5), CheckpointId(5), None),
-        (CheckpointId(6), CheckpointId(5), None),
+        (none, CheckpointId::new(1), Some(CheckpointId::new(1))),
+        (
+            CheckpointId::new(5),
+            CheckpointId::new(17),
+            Some(CheckpointId::new(17)),
+        ),
+        (CheckpointId::new(5), CheckpointId::new(5), None),
+        (CheckpointId::new(6), CheckpointId::new(5), None),
     ];
     for (own, senders, created) in cases {
         let mut place = partition(own);
@@ -111,7 +115,7 @@ fn envelope_creates_its_senders_checkpoint_before_processing() {
 fn envelope_is_not_processed_when_its_checkpoint_is_refused() {
     let mut place = partition(CheckpointId::NONE);
     let before = place.log.len();
-    place.handle(envelope(CheckpointId(1)));
+    place.handle(envelope(CheckpointId::new(1)));
     assert!(!place.run().is_empty());
     let reason = "there is no space".to_owned();
     let why = skep_partition::Unproposed::DiskFull;
@@ -119,12 +123,12 @@ fn envelope_is_not_processed_when_its_checkpoint_is_refused() {
     place.handle(Event::Consensus(refused));
     place.settle();
     assert_eq!(events(&place, before).0, []);
-    place.handle(envelope(CheckpointId(1)));
+    place.handle(envelope(CheckpointId::new(1)));
     place.settle();
     assert_eq!(events(&place, before).0, [CREATED, PUBLISHED]);
 }
 
-const HIGHEST: CheckpointId = CheckpointId(i64::MAX);
+const HIGHEST: CheckpointId = CheckpointId::new(i64::MAX);
 
 fn command(intent: CheckpointIntent, generation: u64, checkpoint_id: i64) -> Command {
     let value = values::Checkpoint {
@@ -139,8 +143,8 @@ fn command(intent: CheckpointIntent, generation: u64, checkpoint_id: i64) -> Com
 fn envelope_brings_a_missed_reset_before_its_checkpoint() {
     for (generation, senders, expected) in [
         (1, CheckpointId::NONE, &[CLEARED, PUBLISHED][..]),
-        (1, CheckpointId(2), &[CLEARED, CREATED, PUBLISHED]),
-        (3, CheckpointId(2), &[CLEARED, CREATED, PUBLISHED]),
+        (1, CheckpointId::new(2), &[CLEARED, CREATED, PUBLISHED]),
+        (3, CheckpointId::new(2), &[CLEARED, CREATED, PUBLISHED]),
     ] {
         let mut place = partition(HIGHEST);
         let before = place.log.len();
@@ -163,11 +167,11 @@ fn delayed_messages_do_not_undo_or_repeat_a_reset() {
     place.ask(command(ClearState, 1, -1)).unwrap();
     place.handle(envelope(HIGHEST));
     place.settle();
-    place.ask(command(Create, 0, HIGHEST.0)).unwrap_err();
+    place.ask(command(Create, 0, HIGHEST.number)).unwrap_err();
     place.ask(command(Create, 1, 2)).unwrap();
     place.ask(command(ClearState, 1, -1)).unwrap();
     place.ask(command(Create, 1, 2)).unwrap();
     let (found, checkpoints) = events(&place, before);
     assert_eq!(found, [CLEARED, PUBLISHED, CREATED]);
-    assert_eq!(checkpoints, [CheckpointId(2)]);
+    assert_eq!(checkpoints, [CheckpointId::new(2)]);
 }

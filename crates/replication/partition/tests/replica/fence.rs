@@ -115,7 +115,7 @@ fn timeouts_and_envelopes_wait_but_cuts_and_reads_do_not() {
     let command = Command::new(Key::NONE, MessageIntent::Publish, message);
     let envelope = Envelope {
         source: PartitionId(2),
-        checkpoint_id: CheckpointId(7),
+        checkpoint_id: CheckpointId::new(7),
         generation: 0,
         body: EnvelopeBody::Command { number: 1, command },
         cut: CutId(place.now),
@@ -151,7 +151,7 @@ fn timeouts_and_envelopes_wait_but_cuts_and_reads_do_not() {
     assert_eq!(place.activate().len(), 1, "the job has timed out");
     place.handle(Event::Envelope(envelope));
     place.settle();
-    assert_eq!(place.uploads(), [CheckpointId(7)]);
+    assert_eq!(place.uploads(), [CheckpointId::new(7)]);
 }
 
 #[test]
@@ -166,7 +166,7 @@ fn backup_that_ends_behind_the_fence_is_confirmed_later() {
         .unwrap();
     set(&mut place, Fence::at(2));
     place.handle(Event::BackupEnded {
-        checkpoint_id: CheckpointId(1),
+        checkpoint_id: CheckpointId::new(1),
         result: Ok(()),
     });
     place.settle();

@@ -105,27 +105,33 @@ fn follower_keeps_backups_under_way_and_continues_as_leader() {
     leader.deploy_task();
     leader.ask(checkpoint(1)).unwrap();
     leader.ask(checkpoint(2)).unwrap();
-    assert_eq!(leader.uploads(), [CheckpointId(1), CheckpointId(2)]);
+    assert_eq!(
+        leader.uploads(),
+        [CheckpointId::new(1), CheckpointId::new(2)]
+    );
 
     let mut follower = Place::new(&leader.log);
-    assert_eq!(frozen(&follower), [CheckpointId(1), CheckpointId(2)]);
+    assert_eq!(
+        frozen(&follower),
+        [CheckpointId::new(1), CheckpointId::new(2)]
+    );
     assert_eq!(follower.uploads(), []);
 
     let known = leader.log.len();
     leader.handle(Event::BackupEnded {
-        checkpoint_id: CheckpointId(1),
+        checkpoint_id: CheckpointId::new(1),
         result: Ok(()),
     });
     leader.settle();
-    assert_eq!(frozen(&leader), [CheckpointId(2)]);
+    assert_eq!(frozen(&leader), [CheckpointId::new(2)]);
     follower.commit_all(leader.log[known..].to_vec());
-    assert_eq!(frozen(&follower), [CheckpointId(2)]);
+    assert_eq!(frozen(&follower), [CheckpointId::new(2)]);
 
     consensus(&mut follower, ConsensusEvent::BecameLeader { term: 2 });
     follower.settle();
-    assert_eq!(follower.uploads(), [CheckpointId(2)]);
+    assert_eq!(follower.uploads(), [CheckpointId::new(2)]);
     follower.handle(Event::BackupEnded {
-        checkpoint_id: CheckpointId(2),
+        checkpoint_id: CheckpointId::new(2),
         result: Ok(()),
     });
     follower.settle();
@@ -139,14 +145,17 @@ fn upload_unconfirmed_at_a_leader_change_is_repeated() {
     place.ask(checkpoint(1)).unwrap();
     consensus(&mut place, ConsensusEvent::LostLeadership { term: 1 });
     place.handle(Event::BackupEnded {
-        checkpoint_id: CheckpointId(1),
+        checkpoint_id: CheckpointId::new(1),
         result: Err("the store is away".to_owned()),
     });
     place.settle();
-    assert_eq!(frozen(&place), [CheckpointId(1)]);
+    assert_eq!(frozen(&place), [CheckpointId::new(1)]);
     consensus(&mut place, ConsensusEvent::BecameLeader { term: 2 });
     place.settle();
-    assert_eq!(place.uploads(), [CheckpointId(1), CheckpointId(1)]);
+    assert_eq!(
+        place.uploads(),
+        [CheckpointId::new(1), CheckpointId::new(1)]
+    );
 }
 
 #[test]

@@ -129,9 +129,12 @@ fn an_added_partition_joins_only_backups_that_count_it() {
         }
         exchange(&mut first, &mut added, 8);
         assert!(!is_awaiting(&added));
-        assert_eq!(added.uploads(), Vec::from_iter(later.map(CheckpointId)));
+        assert_eq!(
+            added.uploads(),
+            Vec::from_iter(later.map(CheckpointId::new))
+        );
         let latest = checkpoint::latest(&added.replica.inspect().state).unwrap();
-        assert_eq!(latest.id.0, later.unwrap_or(7));
+        assert_eq!(latest.id.number, later.unwrap_or(7));
         let running = backups::all(&first.replica.inspect().state).unwrap();
         let counts = Vec::from_iter(running.iter().map(|it| it.partition_count));
         assert_eq!(counts, [None, Some(2)][..=usize::from(later.is_some())]);

@@ -138,7 +138,7 @@ fn follower_pauses_flushes_while_a_snapshot_is_fetched() {
     leader.ask(checkpoint(2)).unwrap();
     follower.handle(Event::WriteBackAgain { attempt: 3 });
     follower.commit_all(leader.log[known..].to_vec());
-    assert_eq!(frozen(&follower), [CheckpointId(2)]);
+    assert_eq!(frozen(&follower), [CheckpointId::new(2)]);
     assert!(
         !hold_back(&mut leader, 1).load(Ordering::Relaxed),
         "a leader's content stays"
@@ -202,7 +202,7 @@ fn member_elected_while_flushes_are_paused_leads_afterwards() {
     next.settle();
     assert!(next.replica.is_leading());
     next.ask(checkpoint(1)).unwrap();
-    assert_eq!(next.uploads(), [CheckpointId(1)]);
+    assert_eq!(next.uploads(), [CheckpointId::new(1)]);
 }
 
 #[test]

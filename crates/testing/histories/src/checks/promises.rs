@@ -35,7 +35,7 @@ impl Promise {
     }
 }
 
-pub const fn backup(id: u64) -> Selection {
+pub const fn backup(id: BackupId) -> Selection {
     Selection {
         point: Point::Backup(id),
         timeline: None,
@@ -57,7 +57,7 @@ impl World {
             selection: plan
                 .moment
                 .cut
-                .map_or(backup(base.0), |_| at(time_ms, plan.timeline)),
+                .map_or(backup(base), |_| at(time_ms, plan.timeline)),
             timeline: plan.timeline,
             base,
             time_ms,
@@ -82,7 +82,7 @@ impl World {
     /// Takes note of new backups, and checks the deletion of old ones.
     pub fn promise_backups(&mut self) -> Check {
         let completed = self.completed_backups()?;
-        for selection in completed.iter().map(|id| backup(id.0)) {
+        for selection in completed.iter().map(|id| backup(*id)) {
             if self
                 .promised()
                 .all(|promise| promise.selection != selection)

@@ -169,10 +169,7 @@ impl World {
     }
 
     fn restore_operations(&mut self) -> Vec<(u32, Operation)> {
-        let promised: Vec<_> = self
-            .promised()
-            .map(|it| (it.selection, it.base.0))
-            .collect();
+        let promised: Vec<_> = self.promised().map(|it| (it.selection, it.base)).collect();
         let (settings, random) = (self.primary.settings, &mut self.random);
         let (past, base) = pick(random, &promised);
         let restore = Operation::Restore {

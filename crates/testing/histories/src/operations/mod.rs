@@ -23,7 +23,7 @@ pub enum Operation {
     Install,
     Work,
     Backup,
-    DeleteBackup(u64),
+    DeleteBackup(skep_backup::BackupId),
     /// Time passes, and the scheduler takes backups and applies retention.
     Age {
         hours: u64,

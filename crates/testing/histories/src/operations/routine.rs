@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use skep_backup::history::Planner;
-use skep_backup::{CopyError, CopyOptions, RetryPolicy, StoreOwner, copy_backup};
+use skep_backup::{BackupId, CopyError, CopyOptions, RetryPolicy, StoreOwner, copy_backup};
 use skep_blob::{add_key, remove_key};
 use skep_system::clock::now_ms;
 
@@ -54,17 +54,17 @@ impl World {
     }
 
     /// The scheduler uses the ids in between.
-    pub fn next_backup_id(&mut self) -> Check<u64> {
+    pub fn next_backup_id(&mut self) -> Check<BackupId> {
         let highest = self
             .recorded()?
             .backups
             .last()
-            .map_or(0, |last| last.backup_id.0);
+            .map_or(0, |last| last.backup_id.number);
         self.last_backup_id = (self.last_backup_id.max(highest) + 1).next_multiple_of(100);
-        Ok(self.last_backup_id)
+        Ok(BackupId::new(self.last_backup_id))
     }
 
-    pub fn delete_backup(&mut self, id: u64) -> Check {
+    pub fn delete_backup(&mut self, id: BackupId) -> Check {
         if self.faults.skew {
             // A clock that has jumped ahead makes retention due.
             self.check_promises()?;
@@ -73,7 +73,7 @@ impl World {
         self.attend(|world| world.primary.admin().call("DELETE", &path, &Value::Null))?;
         for promise in self.withdraw_broken()? {
             ensure!(
-                promise.base.0 == id,
+                promise.base == id,
                 "durable",
                 "{promise:?} is gone with backup {id}"
             );

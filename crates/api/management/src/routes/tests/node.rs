@@ -24,11 +24,11 @@ impl BackupNode for Fake {
         assert_eq!(generation, self.generation(partition));
         let mut latest = self.latest.lock().unwrap();
         let latest = latest.entry(partition).or_default();
-        let created = *latest < id.0;
-        *latest = (*latest).max(id.0);
+        let created = *latest < id.number;
+        *latest = (*latest).max(id.number);
         ready(self.check().map(|()| CheckpointAnswer {
             created,
-            latest: *latest,
+            latest: BackupId::new(*latest),
         }))
     }
     fn latest_checkpoint(
@@ -38,9 +38,17 @@ impl BackupNode for Fake {
         if self.silent {
             return Box::pin(std::future::pending());
         }
-        ready(self.check().map(|()| LatestCheckpoint {
-            generation: self.generation(partition),
-            id: self.latest.lock().unwrap().get(&partition).copied(),
+        ready(self.check().map(|()| {
+            LatestCheckpoint {
+                generation: self.generation(partition),
+                id: self
+                    .latest
+                    .lock()
+                    .unwrap()
+                    .get(&partition)
+                    .copied()
+                    .map(BackupId::new),
+            }
         }))
     }
     fn begin_generation(
@@ -142,10 +150,10 @@ impl Fake {
     async fn of_backups(&self, request: Request) -> Reply<Response> {
         match request {
             Request::TakeBackup(it) => {
-                operations::take(self, BackupId(it.id), STORE_TIMEOUT).await?;
+                operations::take(self, BackupId::new(it.id), STORE_TIMEOUT).await?;
                 Ok(Response::TakeBackup(()))
             }
-            Request::GetBackup(it) => operations::get_backup(self, BackupId(it.id), STORE_TIMEOUT)
+            Request::GetBackup(it) => operations::get_backup(self, it.id, STORE_TIMEOUT)
                 .await
                 .map(Response::GetBackup),
             Request::ListBackups(it) => operations::list_backups(self, &it.prefix)
@@ -177,7 +185,7 @@ impl Fake {
             Request::Switchover(it) => Response::Switchover(change(it.dry_run)),
             Request::DeleteBackup(it) => {
                 let mut stored = self.stored.lock().unwrap();
-                stored.retain(|status| status.backup_id.0 != it.id);
+                stored.retain(|status| status.backup_id != it.id);
                 Response::DeleteBackup(())
             }
             Request::GetBackupSchedule(_) => Response::GetBackupSchedule(BackupSchedule {

@@ -1,8 +1,8 @@
 //! Admin requests between nodes of the same and of different releases.
 
 use skep_admin::{
-    DeleteBackup, GetBackup, GetBackupState, GetBroker, GetStoreKey, ListBackups, ResetBackupState,
-    TakeBackup,
+    BackupId, DeleteBackup, GetBackup, GetBackupState, GetBroker, GetStoreKey, ListBackups,
+    ResetBackupState, TakeBackup,
 };
 
 use super::clients::{ask, of};
@@ -39,7 +39,10 @@ async fn remote_brokers_answer_like_the_local_one() {
         let prefix = "8".to_owned();
         let requests: [skep_admin::Request; _] = [
             TakeBackup { id: 7 }.into(),
-            GetBackup { id: 7 }.into(),
+            GetBackup {
+                id: BackupId::new(7),
+            }
+            .into(),
             ListBackups { prefix }.into(),
             GetBackupState {}.into(),
             GetBroker {}.into(),
@@ -49,7 +52,12 @@ async fn remote_brokers_answer_like_the_local_one() {
             let expected = fake.execute(request.clone()).await;
             assert_eq!(admin.execute(request).await, expected);
         }
-        admin.call(DeleteBackup { id: 7 }).await.unwrap();
+        admin
+            .call(DeleteBackup {
+                id: BackupId::new(7),
+            })
+            .await
+            .unwrap();
         assert_eq!(*fake.stored.lock().unwrap(), [completed(80)]);
     }
 }
@@ -57,9 +65,17 @@ async fn remote_brokers_answer_like_the_local_one() {
 #[tokio::test]
 async fn a_missing_backup_differs_from_a_missing_operation() {
     let without = |unknown| remote_admin(Arc::new(Release(of(&Arc::default()), unknown)));
-    let missing = without(&["/admin"]).call(GetBackup { id: 8 }).await;
+    let missing = without(&["/admin"])
+        .call(GetBackup {
+            id: BackupId::new(8),
+        })
+        .await;
     assert!(matches!(missing, Err(RequestError::NotFound(_))));
-    let unknown = without(&["/admin", "/v2"]).call(GetBackup { id: 8 }).await;
+    let unknown = without(&["/admin", "/v2"])
+        .call(GetBackup {
+            id: BackupId::new(8),
+        })
+        .await;
     assert_eq!(unknown, Err(RequestError::Unsupported));
     let unknown = without(&["/admin"]).call(ResetBackupState {}).await;
     assert_eq!(unknown, Err(RequestError::Unsupported));

@@ -6,7 +6,7 @@ const STATE: &str = "/actuator/backupRuntime/state";
 
 fn begin_upload(fake: &Fake, id: u64) {
     let running = KnownBackup {
-        id: BackupId(id),
+        id: BackupId::new(id),
         created_at_ms: 1,
         position: 1,
         failure: None,

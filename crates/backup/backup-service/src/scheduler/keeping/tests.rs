@@ -27,15 +27,15 @@ const MIDNIGHT_MS: u64 = 1_769_817_600_000;
 #[derive(Default)]
 struct World {
     /// The latest checkpoint of each partition.
-    latest: [u64; 2],
+    latest: [BackupId; 2],
     backups: Vec<BackupStatus>,
     now_ms: u64,
     /// A partition that does not answer.
     silent: Option<usize>,
     /// Whether the journal has a gap behind the latest backup.
     has_gap: bool,
-    /// The length of the log, if the base backup is more than a day old.
-    old_log: Option<u64>,
+    /// Whether the feature level is below that of base backup ids.
+    is_held_back: bool,
 }
 
 #[derive(Clone, Default)]
@@ -51,7 +51,7 @@ impl Scripted {
         let mut world = self.world();
         let now_ms = world.now_ms;
         let backup = world.backups.last_mut().unwrap();
-        *backup = status(backup.backup_id.0, state, now_ms);
+        *backup = status_of(backup.backup_id, state, now_ms);
     }
 
     fn ids(&self) -> Vec<u64> {
@@ -59,17 +59,28 @@ impl Scripted {
         world
             .backups
             .iter()
-            .map(|backup| backup.backup_id.0)
+            .filter_map(|backup| backup.backup_id.of_api())
             .collect()
+    }
+
+    /// With those of base backups.
+    fn all_ids(&self) -> Vec<String> {
+        let world = self.world();
+        let all = world.backups.iter();
+        all.map(|backup| backup.backup_id.to_string()).collect()
     }
 }
 
 fn status(id: u64, state: BackupState, created_at_ms: u64) -> BackupStatus {
+    status_of(BackupId::new(id), state, created_at_ms)
+}
+
+fn status_of(id: BackupId, state: BackupState, created_at_ms: u64) -> BackupStatus {
     let part = |partition| PartitionStatus {
         created_at_ms: Some(created_at_ms),
         ..PartitionStatus::new(PartitionId(partition), state)
     };
-    BackupStatus::aggregate(BackupId(id), vec![part(1), part(2)])
+    BackupStatus::aggregate(id, vec![part(1), part(2)])
 }
 
 impl Cluster for Scripted {
@@ -77,12 +88,16 @@ impl Cluster for Scripted {
         true
     }
 
+    fn has_base_ids(&self) -> bool {
+        !self.world().is_held_back
+    }
+
     fn latest(&self) -> BoxFuture<'_, Result<Latest, RequestError>> {
         let latest = self.world().latest;
         Box::pin(async move {
             Ok(Latest {
-                lowest: Some(latest[0].min(latest[1])).filter(|id| *id > 0),
-                highest: Some(latest[0].max(latest[1])).filter(|id| *id > 0),
+                lowest: Some(latest[0].min(latest[1])).filter(|id| *id > BackupId::new(0)),
+                highest: Some(latest[0].max(latest[1])).filter(|id| *id > BackupId::new(0)),
             })
         })
     }
@@ -94,12 +109,11 @@ impl Cluster for Scripted {
 
     fn recovery(&self) -> BoxFuture<'_, skep_admin::RecoveryStatus> {
         let world = self.world();
-        let is_old = world.old_log.is_some();
         let is_complete = |one: &BackupStatus| one.state == BackupState::Completed;
         let missing = world.has_gap || !world.backups.iter().any(is_complete);
         Box::pin(async move {
             skep_admin::RecoveryStatus {
-                needs_backup: missing || is_old,
+                needs_backup: missing,
                 restorable: !missing,
                 ..Default::default()
             }
@@ -111,28 +125,21 @@ impl Cluster for Scripted {
     }
 
     fn archives(&self) -> BoxFuture<'_, Option<Vec<Option<skep_admin::ArchiveProgress>>>> {
-        let progress = self
-            .world()
-            .old_log
-            .map(|next_index| skep_admin::ArchiveProgress {
-                next_index,
-                ..Default::default()
-            });
-        Box::pin(async { Some(vec![progress]) })
+        Box::pin(async { Some(vec![None]) })
     }
 
     fn take(&self, id: BackupId) -> BoxFuture<'_, Result<bool, RequestError>> {
         let mut world = self.world();
         let (silent, now_ms) = (world.silent, world.now_ms);
         let highest = world.latest[0].max(world.latest[1]);
-        let taken = match highest > id.0 {
+        let taken = match highest > id {
             true => Ok(false),
             false => {
                 for partition in (0..2).filter(|partition| silent != Some(*partition)) {
-                    world.latest[partition] = id.0;
+                    world.latest[partition] = id;
                 }
                 if silent != Some(0) && !world.backups.iter().any(|one| one.backup_id == id) {
-                    let begun = status(id.0, BackupState::InProgress, now_ms);
+                    let begun = status_of(id, BackupState::InProgress, now_ms);
                     world.backups.push(begun);
                 }
                 match silent {
@@ -170,7 +177,7 @@ impl Test {
                 ..Default::default()
             },
             continuous: false,
-            spares_ids: false,
+            bases_take_api_ids: false,
             verify_within: None,
             zone: TimeZone::UTC,
         };
@@ -244,7 +251,10 @@ async fn a_backup_is_taken_each_hour_and_three_stay() {
     let records = list_scheduled(&*test.store, &RetryPolicy::never())
         .await
         .unwrap();
-    let ids: Vec<u64> = records.iter().map(|record| record.backup_id.0).collect();
+    let ids: Vec<u64> = records
+        .iter()
+        .map(|record| record.backup_id.number)
+        .collect();
     assert_eq!(ids, [1, 2, 3, 4, 5, 6]);
     let taken = records
         .iter()
@@ -255,7 +265,10 @@ async fn a_backup_is_taken_each_hour_and_three_stay() {
     let records = list_scheduled(&*test.store, &RetryPolicy::never())
         .await
         .unwrap();
-    assert!(records[0].backup_id >= BackupId(6), "older ones are gone");
+    assert!(
+        records[0].backup_id >= BackupId::new(6),
+        "older ones are gone"
+    );
 }
 
 #[tokio::test]
@@ -263,12 +276,12 @@ async fn a_base_backup_waits_for_the_operators_backup() {
     let mut test = Test::hourly();
     (test.settings.continuous, test.settings.schedule) = (true, None);
     test.take_over();
-    test.cluster.take(BackupId(7)).await.unwrap();
+    test.cluster.take(BackupId::new(7)).await.unwrap();
     test.look().await.unwrap();
     assert_eq!(test.cluster.ids(), [7]);
     test.cluster.end(BackupState::Failed);
     test.look().await.unwrap();
-    assert_eq!(test.cluster.ids(), [7, 8]);
+    assert_eq!(test.cluster.all_ids(), ["7", "7-base1"]);
 }
 
 #[tokio::test]
@@ -287,7 +300,7 @@ async fn backups_by_hand_keep_their_numbers_and_stay() {
     let by_hand = 20_260_130;
     {
         let mut world = test.cluster.world();
-        world.latest = [by_hand; 2];
+        world.latest = [BackupId::new(by_hand); 2];
         let taken = status(by_hand, BackupState::Completed, MIDNIGHT_MS - HOUR_MS / 2);
         world.backups.push(taken);
     }
@@ -331,7 +344,11 @@ async fn the_next_keeper_ends_what_an_interrupted_one_began() {
         test.cluster.world().silent = None;
         test.take_over();
         test.look().await.unwrap();
-        assert_eq!(test.cluster.world().latest, [1, 1], "{silent}");
+        assert_eq!(
+            test.cluster.world().latest,
+            [BackupId::new(1); 2],
+            "{silent}"
+        );
         test.cluster.end(BackupState::Completed);
         assert!(test.look().await.unwrap() > MIDNIGHT_MS);
         assert_eq!(test.cluster.ids(), [1]);
@@ -343,7 +360,7 @@ async fn restored_cluster_goes_on_above_all_stored_backups() {
     let mut test = Test::hourly();
     test.pass(3 * HOUR_MS + MINUTE_MS).await;
     assert_eq!(test.cluster.ids(), [1, 2, 3, 4]);
-    test.cluster.world().latest = [2, 2];
+    test.cluster.world().latest = [BackupId::new(2); 2];
     test.take_over();
     test.pass(HOUR_MS).await;
     assert_eq!(test.cluster.ids(), [2, 3, 4, 5]);
@@ -353,15 +370,15 @@ async fn restored_cluster_goes_on_above_all_stored_backups() {
 async fn the_schedule_stops_at_the_highest_id_until_a_reset() {
     let mut test = Test::hourly();
     test.pass(MINUTE_MS).await;
-    test.cluster.world().latest = [BackupId::MAX.0 - 1; 2];
+    test.cluster.world().latest = [BackupId::new(BackupId::MAX.number - 1); 2];
     test.pass(HOUR_MS).await;
-    assert_eq!(test.cluster.ids(), [1, BackupId::MAX.0]);
+    assert_eq!(test.cluster.ids(), [1, BackupId::MAX.number]);
     test.cluster.world().now_ms += HOUR_MS;
     let refused = test.look().await.unwrap_err().to_string();
     assert!(refused.contains("skep backup reset-state"), "{refused}");
     // The record of the deleted backup stays, as in an append-only store.
     test.cluster.world().backups.pop();
-    test.cluster.world().latest = [0; 2];
+    test.cluster.world().latest = [BackupId::new(0); 2];
     test.pass(4 * HOUR_MS).await;
     assert_eq!(test.cluster.ids(), [3, 4, 5, 6]);
 }
@@ -378,7 +395,7 @@ async fn the_last_good_backup_stays_whatever_fails_after_it() {
         if let Some(last) = world.backups.last_mut()
             && last.state == BackupState::InProgress
         {
-            *last = status(last.backup_id.0, BackupState::Failed, next);
+            *last = status_of(last.backup_id, BackupState::Failed, next);
         }
         world.now_ms = next.max(world.now_ms + 1000);
     }
@@ -404,15 +421,19 @@ async fn the_journal_gets_a_backup_to_continue_without_a_schedule() {
     test.settings.continuous = true;
     test.take_over();
     test.pass(3 * HOUR_MS).await;
-    assert_eq!(test.cluster.ids(), [1]);
+    assert_eq!(test.cluster.all_ids(), ["0-base1"]);
     test.cluster.world().has_gap = true;
     test.pass(1_000).await;
-    assert_eq!(test.cluster.ids(), [1, 2], "it is taken at once");
+    assert_eq!(
+        test.cluster.all_ids(),
+        ["0-base1", "0-base2"],
+        "it is taken at once"
+    );
     // Backups that do not help become rare.
     test.pass(HOUR_MS).await;
-    let before = test.cluster.ids().len();
+    let before = test.cluster.all_ids().len();
     test.pass(30 * MINUTE_MS).await;
-    assert_eq!(test.cluster.ids().len(), before + 3);
+    assert_eq!(test.cluster.all_ids().len(), before + 3);
 }
 
 #[tokio::test]
@@ -420,10 +441,10 @@ async fn an_upload_of_the_lost_cluster_does_not_delay_the_restored_one() {
     let mut test = Test::hourly();
     test.settings.continuous = true;
     test.look().await.unwrap();
-    test.cluster.world().latest = [0; 2];
+    test.cluster.world().latest = [BackupId::new(0); 2];
     test.take_over();
     test.look().await.unwrap();
-    assert_eq!(test.cluster.ids(), [1, 2]);
+    assert_eq!(test.cluster.all_ids(), ["1", "1-base1"]);
 }
 
 /// A broker that believes to be the keeper, between two of its steps.
@@ -448,8 +469,8 @@ impl Believer {
         match self.done {
             0 => {
                 self.seen.latest = Latest {
-                    lowest: Some(common.latest).filter(|id| *id > 0),
-                    highest: Some(common.latest).filter(|id| *id > 0),
+                    lowest: Some(BackupId::new(common.latest)),
+                    highest: Some(BackupId::new(common.latest)),
                 };
             }
             1 => {
@@ -461,7 +482,8 @@ impl Believer {
                 let due = self.seen.due(&schedule, now_ms, &TimeZone::UTC);
                 self.chosen = match self.seen.step(due, now_ms) {
                     Step::Wait(_) => return false,
-                    Step::Take(id) | Step::Resume(id) => Some(id),
+                    Step::Take => Some(self.seen.next_id()),
+                    Step::Resume(id) => Some(id),
                 };
             }
             3 => {
@@ -472,7 +494,7 @@ impl Believer {
                 common.records.push(record);
                 common.records.sort();
             }
-            4 => common.latest = common.latest.max(self.chosen.unwrap().0),
+            4 => common.latest = common.latest.max(self.chosen.unwrap().number),
             _ => return false,
         }
         self.done += 1;
@@ -500,7 +522,7 @@ fn two_keepers_at_once_take_one_backup() {
     let common = Common {
         latest: 1,
         records: vec![ScheduledBackup {
-            backup_id: BackupId(1),
+            backup_id: BackupId::new(1),
             asked_at_ms: MIDNIGHT_MS - HOUR_MS,
         }],
     };
@@ -532,23 +554,40 @@ async fn a_cleanup_schedules_the_next_one() {
     }
 }
 
+/// A cluster with a store and no other setting.
+fn by_default() -> Test {
+    Test::new(KeeperSettings {
+        schedule: None,
+        continuous: true,
+        rules: skep_backup::RetentionRules {
+            window: Some(Duration::from_millis(48 * HOUR_MS)),
+            scope: RetentionScope::Bases,
+            ..Default::default()
+        },
+        ..Test::hourly().settings
+    })
+}
+
 #[tokio::test]
-async fn spared_ids_are_used_only_for_a_gap_or_a_long_log() {
-    for (has_gap, entries, expected) in [
-        (false, 9, &[0][..]),
-        (true, 9, &[0, 1]),
-        (false, 100_001, &[0, 1]),
-    ] {
-        let mut test = Test::new(KeeperSettings {
-            schedule: None,
-            continuous: true,
-            spares_ids: true,
-            ..Test::hourly().settings
-        });
-        test.pass(MINUTE_MS).await;
-        test.cluster.world().has_gap = has_gap;
-        test.cluster.world().old_log = Some(entries);
-        test.look().await.unwrap();
-        assert_eq!(test.cluster.ids(), expected);
+async fn daily_base_backups_leave_every_id_to_the_operator() {
+    let mut test = by_default();
+    test.pass(HOUR_MS).await;
+    for id in 1..=4 {
+        assert!(test.cluster.take(BackupId::new(id)).await.unwrap());
+        test.pass(25 * HOUR_MS).await;
+    }
+    let left = ["1", "2", "2-base1", "3", "3-base1", "4", "4-base1"];
+    assert_eq!(test.cluster.all_ids(), left);
+}
+
+#[tokio::test]
+async fn below_level_6_only_a_chosen_archive_takes_an_id() {
+    for (is_chosen, expected) in [(false, &[][..]), (true, &["1"])] {
+        let mut test = by_default();
+        test.settings.bases_take_api_ids = is_chosen;
+        test.take_over();
+        test.cluster.world().is_held_back = true;
+        test.pass(HOUR_MS).await;
+        assert_eq!(test.cluster.all_ids(), expected);
     }
 }

@@ -38,7 +38,7 @@ struct Scripted {
     memory: Arc<MemoryBlobStore>,
     store: BlobRef,
     live: Mutex<&'static str>,
-    taken: Mutex<u64>,
+    taken: Mutex<BackupId>,
 }
 
 impl Scripted {
@@ -58,7 +58,7 @@ impl Scripted {
                 state_version: 1,
                 broker_version: "test".to_owned(),
                 node_id: 0,
-                checkpoint_position: id.0,
+                checkpoint_position: id.number + u64::from(id.base),
                 epoch: 1,
                 snapshot_id: None,
             },
@@ -80,7 +80,7 @@ impl Scripted {
             .unwrap();
         let retry = RetryPolicy::never();
         complete_backup(&*self.store, id, &retry).await.unwrap();
-        *self.taken.lock().unwrap() = id.0;
+        *self.taken.lock().unwrap() = id;
     }
 }
 
@@ -92,8 +92,8 @@ impl Cluster for Scripted {
     fn latest(&self) -> BoxFuture<'_, Result<Latest, RequestError>> {
         let id = *self.taken.lock().unwrap();
         let latest = Latest {
-            lowest: Some(id).filter(|id| *id > 0),
-            highest: Some(id).filter(|id| *id > 0),
+            lowest: Some(id),
+            highest: Some(id),
         };
         Box::pin(async move { Ok(latest) })
     }
@@ -137,9 +137,9 @@ async fn damaged() -> Reader<Scripted> {
         memory,
         store: store.clone(),
         live: Mutex::new("honey"),
-        taken: Mutex::new(0),
+        taken: Mutex::default(),
     });
-    cluster.upload(BackupId(1)).await;
+    cluster.upload(BackupId::new(1)).await;
     let paths = cluster.memory.paths();
     let chunk = paths.iter().find(|path| path.starts_with("chunks/"));
     store.put(chunk.unwrap(), "wax".into()).await.unwrap();
@@ -148,7 +148,7 @@ async fn damaged() -> Reader<Scripted> {
         cleanup: None,
         rules: skep_backup::RetentionRules::default(),
         continuous: false,
-        spares_ids: false,
+        bases_take_api_ids: false,
         verify_within: Some(Duration::from_secs(3600)),
         zone: TimeZone::UTC,
     };
@@ -171,10 +171,10 @@ async fn sound(reader: &Reader<Scripted>) -> Vec<Option<bool>> {
 async fn damage_is_mended_from_the_live_content() {
     let reader = damaged().await;
     assert_eq!(reader.visit(10 * HOUR_MS).await.unwrap(), PARTS);
-    // Backup 2 was taken for it, and both are whole.
+    // A base backup was taken for it, and both are whole.
     assert_eq!(sound(&reader).await, [Some(true), None]);
     let all = (0..PARTS).collect();
-    let ids = [BackupId(1), BackupId(2)];
+    let ids = [BackupId::new(1), BackupId::new(1).next_base()];
     let retry = RetryPolicy::never();
     let read = read_parts(&reader.store, &ids, &all, u64::MAX, &retry).await;
     assert!(read.unwrap().damages.is_empty());
@@ -190,7 +190,7 @@ async fn a_damaged_segment_is_marked_for_the_planner() {
         ..KeeperSettings::clone(&reader.settings)
     });
     // Nothing else is damaged.
-    reader.cluster.upload(BackupId(2)).await;
+    reader.cluster.upload(BackupId::new(2)).await;
     reader.visit(10 * HOUR_MS).await.unwrap();
     let segment = format!(
         "journal/t/partition-00001/{:020}-{:020}-{:013}.log",
@@ -216,7 +216,10 @@ async fn damage_that_nobody_can_mend_is_shown_and_tried_once() {
     for visit in 1..=2 {
         reader.visit(10 * HOUR_MS * visit).await.unwrap();
         assert_eq!(sound(&reader).await[0], Some(false));
-        assert_eq!(*reader.cluster.taken.lock().unwrap(), 2);
+        assert_eq!(
+            *reader.cluster.taken.lock().unwrap(),
+            BackupId::new(1).next_base()
+        );
     }
 }
 
@@ -228,13 +231,16 @@ async fn damage_to_the_index_leaves_the_state_sound() {
         std::fs::write(&file, "rows").unwrap();
         let files = vec![IndexFile::new(file.path().to_owned(), 4, b"rows")];
         let index = Arc::new(IndexFiles::new(files, Cancel::new()));
-        reader.cluster.upload_with(BackupId(2), Some(index)).await;
+        reader
+            .cluster
+            .upload_with(BackupId::new(2), Some(index))
+            .await;
         let mut paths = reader.cluster.memory.paths();
         paths.retain(|path| path.ends_with(".index"));
         reader.store.delete(&paths).await.unwrap();
         if was_recorded_as_damaged {
             let (store, retry) = (&*reader.store, RetryPolicy::never());
-            let recorded = record_finding(store, BackupId(2), Finding::Unreadable, 1, &retry);
+            let recorded = record_finding(store, BackupId::new(2), Finding::Unreadable, 1, &retry);
             recorded.await.unwrap();
         }
         for visit in 1..=2 {
@@ -242,6 +248,9 @@ async fn damage_to_the_index_leaves_the_state_sound() {
             let record = reader.cluster.backups().await.unwrap()[1].verified.unwrap();
             assert!(record.sound && record.index_damaged, "{record:?}");
         }
-        assert!(*reader.cluster.taken.lock().unwrap() <= 3, "tried once");
+        assert!(
+            *reader.cluster.taken.lock().unwrap() <= BackupId::new(2).next_base(),
+            "tried once"
+        );
     }
 }

@@ -52,7 +52,7 @@ impl Peers for Others {
 
 fn marker(cluster: &str) -> RestoreMarker {
     RestoreMarker {
-        backup_id: BackupId(1),
+        backup_id: BackupId::new(1),
         cut: 0,
         timeline: None,
         cluster_id: cluster.to_owned(),

@@ -12,7 +12,7 @@ const NEW_YEAR_MS: u64 = 1_767_225_600_000;
 
 fn scheduled(id: u64, taken_at_ms: u64) -> Kept {
     Kept {
-        id: BackupId(id),
+        id: BackupId::new(id),
         taken_at_ms,
         worth: Worth::Good,
         scheduled: true,
@@ -31,7 +31,7 @@ fn left(all: &[Kept], rules: RetentionRules, zone: &TimeZone) -> Vec<u64> {
     let now_ms = all.last().unwrap().taken_at_ms + 1;
     let gone = rules.superfluous(all, now_ms, zone);
     let left = all.iter().filter(|one| !gone.contains(&one.id));
-    left.map(|one| one.id.0).collect()
+    left.map(|one| one.id.number).collect()
 }
 
 #[test]
@@ -105,10 +105,59 @@ fn backups_by_hand_stay_and_take_no_place() {
     };
     assert_eq!(left(&all, rules, &TimeZone::UTC), [6, 22, 23, 24]);
     let rules = RetentionRules {
-        manual: true,
+        scope: RetentionScope::All,
         ..rules
     };
     assert_eq!(left(&all, rules, &TimeZone::UTC), [23, 24]);
+}
+
+/// Backups of consecutive days; `s` marks a scheduled one. Returns those that the rules delete.
+fn deleted(ids: &[&str], rules: RetentionRules) -> Vec<String> {
+    let all = (0..).zip(ids).map(|(day, id)| Kept {
+        id: id.trim_start_matches('s').parse().unwrap(),
+        scheduled: id.starts_with('s'),
+        ..scheduled(0, NEW_YEAR_MS + day * DAY_MS)
+    });
+    let now_ms = NEW_YEAR_MS + ids.len() as u64 * DAY_MS;
+    let gone = rules.superfluous(&all.collect::<Vec<_>>(), now_ms, &TimeZone::UTC);
+    gone.iter().map(ToString::to_string).collect()
+}
+
+#[test]
+fn the_default_rule_deletes_only_base_backups() {
+    let rules = RetentionRules {
+        window: Some(Duration::from_millis(DAY_MS)),
+        scope: RetentionScope::Bases,
+        ..RetentionRules::default()
+    };
+    let ids = ["s1", "1-base1", "2", "2-base1", "s3", "4", "4-base1"];
+    assert_eq!(deleted(&ids, rules), ["1-base1"]);
+}
+
+#[test]
+fn base_backups_take_no_scheduled_ones_place() {
+    let mut rules = RetentionRules {
+        count: 2,
+        has_schedule: true,
+        ..RetentionRules::default()
+    };
+    let ids = ["s1", "s2", "s3", "3-base1", "3-base2", "3-base3"];
+    assert_eq!(deleted(&ids, rules), ["1", "3-base1"]);
+    // Release 0.3.0 has recorded its base backups as scheduled ones.
+    rules.has_schedule = false;
+    assert_eq!(deleted(&ids, rules), ["1", "2", "3", "3-base1"]);
+}
+
+#[test]
+fn a_base_backup_from_before_a_reset_expires() {
+    let rules = RetentionRules {
+        count: 1,
+        ..RetentionRules::default()
+    };
+    assert_eq!(
+        deleted(&["999-base1", "1", "1-base1"], rules),
+        ["999-base1"]
+    );
 }
 
 #[test]
@@ -150,7 +199,7 @@ fn backups() -> impl Strategy<Value = Vec<Kept>> {
         let numbered = (1..).zip(all);
         numbered
             .map(|(id, (at, worth, scheduled))| Kept {
-                id: BackupId(id),
+                id: BackupId::new(id),
                 taken_at_ms: NEW_YEAR_MS + at,
                 worth,
                 scheduled,
@@ -169,7 +218,12 @@ fn rules() -> impl Strategy<Value = RetentionRules> {
         daily: counts.2,
         weekly: counts.3,
         monthly: counts.4,
-        manual,
+        scope: if manual {
+            RetentionScope::All
+        } else {
+            RetentionScope::Automatic
+        },
+        has_schedule: true,
     })
 }
 
@@ -184,7 +238,7 @@ proptest! {
         }
         for one in all.iter().filter(|one| gone.contains(&one.id)) {
             prop_assert!(one.worth != Worth::Unknown);
-            prop_assert!(one.scheduled || rules.manual);
+            prop_assert!(one.scheduled || rules.scope == RetentionScope::All);
         }
     }
 

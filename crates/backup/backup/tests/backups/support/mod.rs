@@ -104,7 +104,7 @@ pub fn key(n: u64) -> Vec<u8> {
 pub fn identity(backup: u64, partition: u32) -> PartitionIdentity {
     PartitionIdentity {
         cluster_id: "test".into(),
-        backup_id: BackupId(backup),
+        backup_id: BackupId::new(backup),
         partition: PartitionId(partition),
         partition_count: 2,
         message_partitions: None,
@@ -162,14 +162,14 @@ pub async fn back_up(
     for (number, part) in (1..).zip(parts) {
         back_up_one(store, &request(backup, number, part)).await?;
     }
-    complete_backup(store.as_ref(), BackupId(backup), &RetryPolicy::never()).await?;
+    complete_backup(store.as_ref(), BackupId::new(backup), &RetryPolicy::never()).await?;
     Ok(())
 }
 
 pub async fn find(store: &BlobRef, backup: u64) -> Result<RestorableBackup, RestoreError> {
     find_restorable(
         store.as_ref(),
-        BackupId(backup),
+        BackupId::new(backup),
         2,
         1,
         2_000,
@@ -197,7 +197,7 @@ pub async fn restore(store: &BlobRef, manifest: &PartitionManifest) -> Result<Pa
 pub async fn verify(store: &BlobRef, backup: u64) -> Result<VerifyReport, BackupError> {
     verify_backup(
         store,
-        BackupId(backup),
+        BackupId::new(backup),
         Sample::ALL,
         &Silent,
         4,
@@ -209,7 +209,7 @@ pub async fn verify(store: &BlobRef, backup: u64) -> Result<VerifyReport, Backup
 pub async fn status(store: &BlobRef, backup: u64, now_ms: u64) -> BackupStatus {
     read_status(
         store.as_ref(),
-        BackupId(backup),
+        BackupId::new(backup),
         2,
         now_ms,
         &RetryPolicy::never(),

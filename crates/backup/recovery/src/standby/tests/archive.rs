@@ -26,7 +26,7 @@ pub fn cut(batch: u64) -> i64 {
 /// The restore point before a batch; 0 for the backup itself.
 pub fn origin(backup: u64, batch: u64, partition_count: u32) -> Origin {
     Origin {
-        backup_id: BackupId(backup),
+        backup_id: BackupId::new(backup),
         cut: if batch == 0 { 0 } else { cut(batch) },
         from: Some(TIMELINE.to_owned()),
         partition_count,
@@ -68,7 +68,7 @@ pub async fn begin(store: &BlobRef) {
 pub async fn back_up_checkpoint(store: &BlobRef, states: [Pairs; 2]) {
     for (id, state) in (1..).zip(states) {
         let identity = PartitionIdentity {
-            backup_id: BackupId(8),
+            backup_id: BackupId::new(8),
             state_version: 3,
             ..identity(id)
         };
@@ -107,7 +107,7 @@ async fn partition(store: &BlobRef, id: u32) -> Pairs {
         match number {
             BARRIER => writes.insert(0, level(3)),
             TOO_NEW if id == 2 => writes.insert(0, level(999)),
-            CHECKPOINT => (checkpoint, frozen) = (CheckpointId(8), state.clone()),
+            CHECKPOINT => (checkpoint, frozen) = (CheckpointId::new(8), state.clone()),
             _ => {}
         }
         let header = BatchHeader {

@@ -126,7 +126,7 @@ pub fn point(cut: i64) -> Point {
     Point {
         partition_count: 1,
         log: LOG.to_owned(),
-        backup_id: 1,
+        backup_id: skep_backup::BackupId::new(1),
         cut,
         time_ms: cut.unsigned_abs(),
     }

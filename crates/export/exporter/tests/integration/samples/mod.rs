@@ -78,6 +78,7 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
             checkpoint_position: 12,
             failure_reason: text("internal"),
             generation: 0,
+            base: 0,
         }
         .into(),
     ));

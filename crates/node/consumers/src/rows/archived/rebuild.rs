@@ -139,7 +139,7 @@ impl Rebuild {
         (self.stage, self.offered) = (Stage::Choosing, self.after);
         if let Some((position, Some(backup))) = self.bases.pop_front() {
             warn!(
-                backup = backup.0,
+                %backup,
                 reason, "cannot make a temporary index from a backup"
             );
             self.reason = reason;

@@ -94,6 +94,9 @@ impl Place {
         place.set("MANAGEMENT_SERVER_PORT", &management.to_string());
         place.set("MANAGEMENT_SERVER_ADDRESS", "127.0.0.1");
         place.set("CAMUNDA_REST_ENABLED", "false");
+        // Most tests count on having only the backups that they take; see `use_backup_defaults`.
+        place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "false");
+        place.set("ZEEBE_BROKER_DATA_BACKUP_ONEMPTYSTART", "report");
         // Settings for the client commands.
         place.set("ZEEBE_ADDRESS", &format!("127.0.0.1:{gateway}"));
         let own = format!("http://127.0.0.1:{management}");
@@ -101,6 +104,12 @@ impl Place {
         // Without `serve_rest`, a command must fail instead of reaching a broker at the default port.
         place.set("CAMUNDA_REST_ADDRESS", &own);
         place
+    }
+
+    /// Gives the broker the continuous backup and the wait for a restore, as by default.
+    pub fn use_backup_defaults(&mut self) {
+        self.unset("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS");
+        self.unset("ZEEBE_BROKER_DATA_BACKUP_ONEMPTYSTART");
     }
 
     /// Lets the broker serve the REST API, at the port that is returned.

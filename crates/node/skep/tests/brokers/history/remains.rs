@@ -49,7 +49,7 @@ pub async fn remains(directory: &Path, backup: u64) -> Counts {
 /// Counts the entries of a backup by table.
 pub async fn content(directory: &Path, backup: u64) -> Counts {
     let store: BlobRef = Arc::new(LocalBlobStore::open(directory).unwrap());
-    let read = read_backup(&*store, BackupId(backup), &RetryPolicy::never()).await;
+    let read = read_backup(&*store, BackupId::new(backup), &RetryPolicy::never()).await;
     let (_, partitions) = read.unwrap();
     let counts = Arc::<Mutex<Counts>>::default();
     for partition in &partitions {

@@ -175,7 +175,7 @@ fn every_moment_is_restored_as_the_replicas_had_it() {
             let passed = shadows.iter().map(|shadow| shadow.passed_at(marker.cut));
             let (asked, answered) = clocks.around(marker.cut, passed.max().unwrap());
             let cut = Cut {
-                backup: marker.backup_id.0,
+                backup: marker.backup_id.number,
                 asked,
                 answered,
             };
