@@ -15,7 +15,10 @@ const LEAP_MS: i64 = 7 * 86_400_000;
 /// How long that lasts: time for an operator to notice.
 const PROBATION: Duration = Duration::from_secs(86_400);
 
-/// How long a forward jump has to last. After a machine was suspended, timers are late by this much.
+/// How long the comparisons with the other brokers take to show whether they share a step.
+const STEP_COMPARED_AFTER: Duration = Duration::from_secs(5);
+
+/// How long a large forward jump has to last. Partitions pause meanwhile.
 pub const JUMP_CONFIRMED_AFTER: Duration = Duration::from_secs(30);
 
 /// The clock of a node. By default it has no peers.
@@ -36,6 +39,10 @@ struct State {
     leapt_at: Option<Instant>,
     /// When the cluster's time last jumped ahead.
     jumped_at: Option<Instant>,
+    /// The system time at `origin`, as of the last look for a step.
+    before_step: Option<i64>,
+    /// When the system clock was last seen to have stepped ahead.
+    stepped_at: Option<Instant>,
 }
 
 impl Default for ClusterClock {
@@ -109,6 +116,25 @@ impl ClusterClock {
                 .is_none_or(|at| at.elapsed() >= JUMP_CONFIRMED_AFTER)
     }
 
+    /// Whether the system clock has just stepped ahead. If the other brokers' clocks have too, the
+    /// cluster's time is about to follow.
+    pub fn may_jump(&self) -> bool {
+        self.may_jump_at(self.system_origin_ms())
+    }
+
+    fn may_jump_at(&self, system: i64) -> bool {
+        let mut state = self.state();
+        let before = state.before_step.replace(system);
+        if before.is_some_and(|before| system - before > TOLERANCE_MS) {
+            state.stepped_at = Some(Instant::now());
+        }
+        let is_recent =
+            |at: Option<Instant>| at.is_some_and(|at| at.elapsed() < STEP_COMPARED_AFTER);
+        // The caller may have read the time just before the jump.
+        let differs = |agreed| system - agreed > TOLERANCE_MS || is_recent(state.jumped_at);
+        is_recent(state.stepped_at) && state.agreed.is_some_and(differs)
+    }
+
     /// How far the system clock is ahead of the cluster's.
     pub fn offset_ms(&self) -> i64 {
         self.state()
@@ -179,6 +205,15 @@ mod tests {
         );
         clock.agree(origin + 3_600_000, false);
         assert!(!clock.is_confirmed());
+    }
+
+    #[test]
+    fn own_step_announces_a_jump_until_it_is_undone() {
+        let clock = ClusterClock::default();
+        let origin = clock.system_origin_ms();
+        clock.agree(origin, false);
+        let seen = [0, 3_600_000, 0, -3_600_000, 0].map(|step| clock.may_jump_at(origin + step));
+        assert_eq!(seen, [false, true, false, false, false]);
     }
 
     #[test]

@@ -12,6 +12,8 @@ use crate::process;
 pub const BUDGET_BYTES_MIN: u64 = 256 << 20;
 /// More memory for commands would only make queues longer.
 const COMMAND_BYTES_MAX: usize = 256 << 20;
+/// What an expression may use however many partitions share the budget: enough for ordinary data.
+const EXPRESSION_BYTES_MIN: u64 = 16 << 20;
 /// A request exists about this often at once: as received, decoded, and as writes or records.
 const COPIES: usize = 3;
 /// Size from which a reservation is worth a look at the resident memory.
@@ -59,6 +61,16 @@ impl Budget {
     /// Source text of all partitions' compiled processes; decisions get as much again.
     pub const fn models(self) -> usize {
         self.part(32)
+    }
+
+    /// The values of one expression. Each of the node's partitions evaluates one at a time.
+    pub fn expression(self, partitions: usize) -> u64 {
+        (self.0 / 4 / partitions.max(1) as u64).max(EXPRESSION_BYTES_MIN)
+    }
+
+    /// The compiled patterns that expressions share.
+    pub const fn patterns(self) -> u64 {
+        self.0 / 16
     }
 
     /// The connections of a port, if each takes 20 KiB.

@@ -1,9 +1,7 @@
 //! External inputs of an evaluation besides the command.
 
-use std::sync::Arc;
-
 use skep_bpmn::timer::TimeZone;
-use skep_feel::{Environment, Finished};
+use skep_feel::Environment;
 use skep_protocol::trace::Sampler;
 use skep_protocol::{FeatureLevel, Key, PartitionId, Position};
 
@@ -40,6 +38,8 @@ pub struct Rules {
     pub resolves_group_names: bool,
     /// Steps after which the evaluation of an expression or decision fails.
     pub expression_steps_max: u64,
+    /// Estimated memory beyond which it fails, unless the limit of the language is lower.
+    pub expression_bytes_max: u64,
     /// Chooses the process instances to trace; `None` if tracing is off.
     pub sampler: Option<Sampler>,
     /// New keys have a counter above this one of a former cluster. Unlike [`Context::key_floor`],
@@ -60,6 +60,7 @@ impl Default for Rules {
             variables_in_job_completed: false,
             resolves_group_names: true,
             expression_steps_max: skep_feel::limits::FUEL_DEFAULT,
+            expression_bytes_max: u64::MAX,
             sampler: None,
             keys_above: 0,
         }
@@ -72,6 +73,7 @@ impl EngineConfig {
         let mut environment = Environment::at_epoch_millis(context.time, context.seed);
         environment.now = environment.now.with_time_zone(self.time_zone.clone());
         environment.fuel = self.rules.expression_steps_max;
+        environment.memory_bytes = (environment.memory_bytes).min(self.rules.expression_bytes_max);
         environment
     }
 }
@@ -93,23 +95,4 @@ pub struct Context {
     pub runaway: Option<Key>,
     /// Whether all instances together have taken that many since the last wait.
     pub is_long_chain: bool,
-}
-
-/// The results of an input's long expressions.
-#[derive(Debug, Clone)]
-pub struct Resumed {
-    /// Time and seed of its first attempt, which all its expressions keep.
-    pub(crate) time: i64,
-    pub(crate) seed: u64,
-    pub(crate) finished: Vec<Arc<Finished>>,
-}
-
-impl Resumed {
-    pub(crate) const fn of(context: &Context) -> Resumed {
-        Resumed {
-            time: context.time,
-            seed: context.seed,
-            finished: Vec::new(),
-        }
-    }
 }

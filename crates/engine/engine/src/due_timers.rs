@@ -4,7 +4,10 @@ use skep_protocol::{Command, Key, Tenant, TimerIntent, values};
 use skep_state::{Read, StateError, TableKey, Visit};
 
 pub use crate::tables::timers::DueTimer;
-use crate::tables::{element_instances, prefix, processes, scan_range, tenants, timers};
+use crate::tables::{
+    element_instances, prefix, process_message_subscriptions, processes, scan_range,
+    signal_subscriptions, tenants, timers,
+};
 
 /// The root process instance for which a timer runs.
 #[derive(Debug)]
@@ -71,18 +74,29 @@ pub fn root_of(state: &dyn Read, timer: DueTimer) -> Result<Root, StateError> {
     })
 }
 
-/// The root of a process instance; `None` if it does not exist.
+/// Whether a message or a signal could cancel a timer: something waits for one in the element that
+/// has the timer or around it, or may do so inside it.
 ///
 /// # Errors
 /// If the state cannot be read.
-pub fn root_instance(state: &dyn Read, instance: Key) -> Result<Option<Key>, StateError> {
-    let (mut root, mut next) = (None, instance);
-    while next.0 > 0
-        && let Some(instance) = element_instances::get(state, next)?
+pub fn races_with_events(state: &dyn Read, timer: DueTimer) -> Result<bool, StateError> {
+    let mut key = timer.owner;
+    while key.0 > 0
+        && let Some(element) = element_instances::get(state, key)?
     {
-        (root, next) = (Some(next), Key(instance.parent_process_instance_key));
+        let has_inner = element.children > 0 || element.called_process_instance_key > 0;
+        if key == timer.owner && has_inner
+            || !process_message_subscriptions::of(state, key)?.is_empty()
+            || !signal_subscriptions::of(state, key)?.is_empty()
+        {
+            return Ok(true);
+        }
+        key = match element.flow_scope_key {
+            scope @ 1.. => Key(scope),
+            _ => Key(element.parent_element_instance_key),
+        };
     }
-    Ok(root)
+    Ok(false)
 }
 
 /// The command that triggers a timer; `None` if it is no longer stored.

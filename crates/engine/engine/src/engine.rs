@@ -3,8 +3,8 @@
 mod dry_run;
 mod ends;
 mod oversized;
-mod sliced;
 mod unknown;
+mod yielding;
 
 use std::borrow::Cow;
 
@@ -32,7 +32,6 @@ use crate::{Context, EngineConfig, Outcome};
 
 pub use dry_run::Tried;
 pub use ends::{BeforeEnd, before_ends};
-pub use sliced::{Deferrable, LongExpression};
 
 /// An input to be evaluated.
 #[derive(Debug, Clone, PartialEq)]
@@ -415,8 +414,6 @@ fn run(p: &mut Processing, input: &Input, watched: &mut Watched) -> Result<()> {
             banned::ban(p, *process_instance, Position::NONE, reason)?;
         }
     } else if let Some(first) = accept(p, input)? {
-        p.can_wait = input.deferrable().is_some();
-        p.waits_as_a_whole = matches!(input.deferrable(), Some(Deferrable::Request(_)));
         let is_client = matches!(input, Input::Client { .. });
         evaluate(
             p,
@@ -510,20 +507,18 @@ fn evaluate(
     p.rights = None;
     p.retry = None;
     loop {
-        if p.follow_ups_left == 0 || p.is_long() {
+        if p.follow_ups_left == 0 || p.is_long() || yielding::should_yield(p)? {
             p.leave_follow_ups();
         }
         let Some(next) = &p.follow_ups.pop_front() else {
             break;
         };
         p.follow_ups_left -= 1;
-        p.can_wait = p.waits_as_a_whole || sliced::can_wait(&next.command);
         p.source = next.position;
         p.tenant.clone_from(&next.command.tenant);
         subject = subject.of_follow_up(&next.command, p);
         step(p, &next.command, subject, watched)?;
     }
-    p.can_wait = false;
     channel::send_deferred(p)
 }
 

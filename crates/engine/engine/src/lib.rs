@@ -48,14 +48,13 @@ mod traces;
 pub use behaviours::channel::{outbox, outbox_command, targets_with_undelivered, undelivered};
 pub use behaviours::channel_resync::{channel_disagrees, channel_state};
 pub use census::running_instances;
-pub use context::{Context, EngineConfig, Resumed, Rules};
+pub use context::{Context, EngineConfig, Rules};
 pub use due::Due;
-pub use engine::{
-    BeforeEnd, Deferrable, Engine, Failed, Failure, Input, LongExpression, Tried, before_ends,
-};
+pub use engine::{BeforeEnd, Engine, Failed, Failure, Input, Tried, before_ends};
 pub use inventory::Inventory;
 pub use outcome::{JobGroup, Outcome, Send};
 pub use skep_bpmn::timer::TimeZone;
+pub use skep_feel::limit_pattern_cache;
 pub use subject::{Subject, Watch};
 pub use tables::channels::{ChannelLoss, channel_loss};
 

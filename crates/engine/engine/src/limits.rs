@@ -123,22 +123,9 @@ pub const CONDITIONS_AT_ONCE: usize = 100;
 /// condition: reading 1 MiB of JSON takes some milliseconds.
 pub const CONDITION_BYTES_AT_ONCE: usize = 4 << 20;
 
-/// Steps of expressions after which the remaining conditions and follow-up commands are evaluated
-/// later: about a tenth of a second.
+/// Steps of expressions after which the remaining conditions, and the follow-up commands of a
+/// continuation, are evaluated later: about a tenth of a second.
 pub const EXPRESSION_STEPS_AT_ONCE: u64 = 3_000_000;
-
-/// Steps after which an element's expression moves to another thread: some tens of milliseconds,
-/// against which the additional commits are small.
-pub const EXPRESSION_SLICE_STEPS: u64 = 1_000_000;
-
-/// The same for the further expressions of an input that has had its slice.
-pub const LATER_SLICE_STEPS: u64 = 50_000;
-
-/// How often that happens for one input. Further expressions run on the partition's thread.
-pub const DEFERRALS_MAX: usize = 128;
-
-/// How many of these may exceed the first slice, since their variables may keep changing.
-pub const LONG_DEFERRALS_MAX: usize = 8;
 
 /// Steps of expressions after which a client's request evaluates no further conditional start event,
 /// unless the step limit of an expression is higher.

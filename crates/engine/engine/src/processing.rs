@@ -90,14 +90,6 @@ pub(crate) struct Processing<'a> {
     environments: u64,
     /// Steps that expressions have taken.
     pub expression_steps: u64,
-    /// Steps after which an expression is deferred, if the current command allows that.
-    pub slice: u64,
-    /// Whether the current command can wait for a long expression.
-    pub can_wait: bool,
-    /// Whether the input then waits with all its follow-up commands.
-    pub waits_as_a_whole: bool,
-    /// The results of deferred expressions.
-    pub resumed: Option<crate::Resumed>,
     /// The results so far.
     pub outcome: Outcome,
     /// Follow-up commands that are not evaluated yet.
@@ -147,10 +139,6 @@ impl<'a> Processing<'a> {
             keys_given_before: 0,
             environments: 0,
             expression_steps: 0,
-            slice: u64::MAX,
-            can_wait: false,
-            waits_as_a_whole: false,
-            resumed: None,
             outcome: Outcome::default(),
             follow_ups: VecDeque::new(),
             follow_ups_left: limits::FOLLOW_UPS_MAX,
@@ -170,21 +158,7 @@ impl<'a> Processing<'a> {
     /// `uuid()` for many elements.
     pub fn next_environment(&mut self) -> skep_feel::Environment {
         self.environments += 1;
-        let (mut context, mut finished) = (self.context, Vec::new());
-        if let Some(resumed) = &self.resumed {
-            (context.time, context.seed) = (resumed.time, resumed.seed);
-            finished.clone_from(&resumed.finished);
-        }
-        let mut environment = self.config.environment(&context).fork(self.environments);
-        // Many expressions below the slice must not add up.
-        let has_had_slice = self.resumed.is_some() || self.expression_steps >= self.slice;
-        environment.slice = match self.slice {
-            slice if !self.can_wait || slice == u64::MAX => u64::MAX,
-            _ if has_had_slice => limits::LATER_SLICE_STEPS,
-            slice => slice,
-        };
-        environment.finished = finished;
-        environment
+        (self.config.environment(&self.context)).fork(self.environments)
     }
 
     /// Uses the buffers of an earlier evaluation, before anything is evaluated.
@@ -314,11 +288,13 @@ impl<'a> Processing<'a> {
     /// Whether the evaluation has reached its limits, so that the remaining follow-up commands have
     /// to be evaluated later.
     pub fn is_long(&self) -> bool {
-        // Its long expressions run elsewhere, and its answer must not come before their effects.
-        let is_deferring = self.waits_as_a_whole && self.slice != u64::MAX;
         self.outcome.records.len() > limits::FOLLOW_UP_RECORDS_MAX
             || self.bytes() > limits::FOLLOW_UP_BYTES_MAX
-            || !is_deferring && self.expression_steps >= limits::EXPRESSION_STEPS_AT_ONCE
+    }
+
+    /// Whether the evaluation has begun with a command that an earlier one has left.
+    pub const fn is_continuation(&self) -> bool {
+        self.continuation.is_some()
     }
 
     /// Appends a record and returns its position.

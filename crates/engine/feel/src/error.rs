@@ -3,9 +3,7 @@
 use std::fmt;
 
 use crate::json::JsonError;
-use crate::limits::{
-    EVALUATION_DEPTH_MAX, EXPRESSION_DEPTH_MAX, MEMORY_BYTES_MAX, SOURCE_BYTES_MAX,
-};
+use crate::limits::{EVALUATION_DEPTH_MAX, EXPRESSION_DEPTH_MAX, SOURCE_BYTES_MAX};
 use crate::pattern::PatternLimit;
 use crate::value::ValueLimit;
 
@@ -67,9 +65,10 @@ pub enum Failure {
     )]
     OutOfFuel { fuel: u64 },
     #[error(
-        "the evaluation needs more than {MEMORY_BYTES_MAX} bytes of memory; create fewer or smaller values"
+        "the evaluation needs more than {limit} bytes of memory; create fewer or smaller values{}",
+        if *limit < crate::limits::MEMORY_BYTES_MAX { ", or raise the setting zeebe.memory.budget" } else { "" }
     )]
-    OutOfMemory,
+    OutOfMemory { limit: u64 },
     #[error(
         "a number is outside the supported range: 34 digits, below 1E+6145, at most 6176 decimal places"
     )]

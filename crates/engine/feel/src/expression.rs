@@ -6,10 +6,10 @@ use jiff::tz::TimeZone;
 
 use crate::ast::Program;
 use crate::boxed::{Boxed, TableTrace};
-use crate::deferral::{self, Finished};
 use crate::dialect::Dialect;
 use crate::error::{EvaluationError, ParseError, Warning};
-use crate::limits::FUEL_DEFAULT;
+use crate::eval::Evaluator;
+use crate::limits::{FUEL_DEFAULT, MEMORY_BYTES_MAX};
 use crate::parser::{self, Types};
 use crate::value::Value;
 
@@ -68,14 +68,12 @@ pub struct Environment {
     pub seed: u64,
     /// Maximum number of steps.
     pub fuel: u64,
+    /// Maximum estimated memory.
+    pub memory_bytes: u64,
     /// Steps of earlier evaluations that share the limits; see [`Environment::spend`].
     pub spent_steps: u64,
     /// Estimated memory of their results.
     pub held_bytes: u64,
-    /// Steps after which an evaluation unwinds with a [`Deferred`](crate::Deferred).
-    pub slice: u64,
-    /// The results of those.
-    pub finished: Vec<Arc<Finished>>,
 }
 
 impl Environment {
@@ -85,10 +83,9 @@ impl Environment {
             now,
             seed,
             fuel: FUEL_DEFAULT,
+            memory_bytes: MEMORY_BYTES_MAX,
             spent_steps: 0,
             held_bytes: 0,
-            slice: u64::MAX,
-            finished: Vec::new(),
         }
     }
 
@@ -193,10 +190,6 @@ impl Expression {
         &self.program
     }
 
-    pub(crate) fn shared_program(&self) -> &Arc<Program> {
-        &self.program
-    }
-
     /// Number of comparisons of its texts with multi-word names: the cost of compiling besides the
     /// length.
     pub fn names_tried(&self) -> usize {
@@ -233,7 +226,7 @@ impl Expression {
         scope: &dyn Scope,
         env: &Environment,
     ) -> Result<Evaluation, EvaluationError> {
-        deferral::evaluate(self, scope, env, false).0
+        Evaluator::new(&self.program, scope, env).run()
     }
 
     /// Evaluates the expression. If it is a decision table, also returns its inputs and matched
@@ -243,6 +236,6 @@ impl Expression {
         scope: &dyn Scope,
         env: &Environment,
     ) -> (Result<Evaluation, EvaluationError>, Option<TableTrace>) {
-        deferral::evaluate(self, scope, env, true)
+        Evaluator::new(&self.program, scope, env).run_traced()
     }
 }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use crate::ast::{FunctionDefinition, Node, NodeId, Program};
 use crate::builtins::Builtin;
-use crate::deferral::are_identical;
 use crate::value::{Extent, Value, ValueLimit};
 
 /// A function value.
@@ -53,20 +52,6 @@ impl Function {
 
     pub(crate) fn extent(&self) -> Extent {
         self.extent
-    }
-
-    /// Whether both are the same definition, with identical captured values.
-    pub(crate) fn is_identical(&self, other: &Function) -> bool {
-        match (&self.body, &other.body) {
-            (Body::Builtin(one), Body::Builtin(other)) => std::ptr::eq(*one, *other),
-            (Body::Defined(one), Body::Defined(other)) => {
-                let mut captured = one.captured.iter().zip(&other.captured);
-                Arc::ptr_eq(&one.program, &other.program)
-                    && one.node == other.node
-                    && captured.all(|(a, b)| are_identical(a.as_ref(), b.as_ref()))
-            }
-            _ => false,
-        }
     }
 
     /// Names of the parameters; empty for a built-in function, which may have several signatures.

@@ -19,7 +19,6 @@ mod ast;
 mod boxed;
 mod builtins;
 mod canonical;
-mod deferral;
 mod dialect;
 mod error;
 mod eval;
@@ -44,7 +43,6 @@ pub use boxed::{
     TableTrace, Violation,
 };
 pub use canonical::{canonical_json, json_eq};
-pub use deferral::{Deferred, Finished};
 pub use dialect::Dialect;
 pub use error::{EvaluationError, Failure, ParseError, ParseErrorCause, Warning, WarningKind};
 pub use expression::{Environment, Evaluation, Expression, HOST, NoVariables, Scope};
@@ -54,7 +52,7 @@ pub use json::JsonError;
 pub use mappings::{Mapping, MappingError, MappingKind, MappingSource, Mappings};
 pub use number::{Number, NumberError, Rounding};
 pub use parser::Types;
-pub use pattern::PatternLimit;
+pub use pattern::{PatternLimit, limit_pattern_cache};
 pub use range::{End, Range};
 pub use tagged::{Tagged, TaggedError};
 pub use temporal::{Date, DateTime, DaysTimeDuration, Time, YearsMonthsDuration, Zone};

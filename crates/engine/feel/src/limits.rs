@@ -37,8 +37,8 @@ pub const JSON_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// of a second.
 pub const FUEL_DEFAULT: u64 = 4_000_000;
 
-/// Estimated memory for the values that one evaluation creates and holds at the same time. It does
-/// not depend on the step limit, so that raising that limit cannot exhaust a broker's memory.
+/// Estimated memory for the values that one evaluation creates and holds at the same time. A broker
+/// with a small memory budget sets a lower limit.
 pub const MEMORY_BYTES_MAX: u64 = 256 * 1024 * 1024;
 
 /// Fuel for adding one element to a list or context.
@@ -69,11 +69,8 @@ pub const PATTERN_FOLDED_MAX: u64 = 4_000_000;
 /// Estimated bytes of a compiled pattern. Compiling cannot be interrupted.
 pub const PATTERN_BYTES_MAX: u64 = 32 * 1024 * 1024;
 
-/// Estimated bytes of the backtracking stack of one search, whatever the step limit is.
-pub const PATTERN_STACK_BYTES_MAX: u64 = 256 * 1024 * 1024;
-
-/// Estimated bytes of the patterns that a process keeps between evaluations, and of those that one
-/// evaluation keeps: 25 KiB each for a table of 5,000 rules.
+/// Estimated bytes of the patterns that a process keeps between evaluations, unless it sets a lower
+/// limit: 25 KiB each for a table of 5,000 rules.
 pub const PATTERN_CACHE_BYTES_MAX: u64 = 128 * 1024 * 1024;
 
 /// Bytes of a compiled pattern that cost one step.

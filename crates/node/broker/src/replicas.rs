@@ -230,6 +230,7 @@ fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
         shared.config.memory,
         budget_shares(&shared.config, &shared.router),
     );
+    skep_engine::limit_pattern_cache(memory.patterns());
     let continuous = journal_of(shared).map(|(continuous, _)| continuous);
     ReplicaConfig {
         partition: id,
@@ -253,6 +254,7 @@ fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
             ordered_outputs: shared.config.ordered_outputs,
             variables_in_job_completed: shared.config.variables_in_job_completed,
             expression_steps_max: shared.config.expression_steps_max,
+            expression_bytes_max: memory.expression(here),
             sampler: shared.config.sampler(),
             keys_above: shared.config.data.keys_above,
         },

@@ -504,6 +504,11 @@ fn refused(partition: PartitionId, refusal: &Refusal) -> BrokerError {
                 "Partition {partition} has reached its write limit (zeebe.broker.flowControl.write.limit); try again later"
             ),
         },
+        Refusal::ClockStep => BrokerError::ResourceExhausted {
+            message: format!(
+                "The system clock of the leader of partition {partition} has jumped ahead. The partition pauses for at most 30 seconds to see whether that lasts; try again later"
+            ),
+        },
         Refusal::DiskFull => BrokerError::ResourceExhausted {
             message: format!(
                 "Cannot accept requests for partition {partition}. Broker is out of disk space"

@@ -3,7 +3,6 @@
 //!
 //! **Invariant**: a command that is refused or withdrawn here is never evaluated.
 
-mod backlog;
 mod class;
 mod demand;
 mod queues;
@@ -11,7 +10,6 @@ mod queues;
 mod tests;
 mod throttle;
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -23,15 +21,13 @@ use skep_system::cluster_clock::ClusterClock;
 use skep_system::memory::{Budget, Pool, Reservation};
 use skep_system::rate::{Bucket, Rate};
 
-pub(crate) use self::backlog::Backlog;
-pub(crate) use self::class::lane;
 pub use self::class::{Class, expires};
 use self::demand::Demand;
 use self::queues::Queues;
 pub use self::throttle::{Lag, Throttle};
 use crate::limits::{
-    COMMAND_OVERHEAD_BYTES, COMMIT_TIME_MAX, FINISH_OVERDRAFT, INBOX_COMMANDS,
-    LONG_STEPS_WAITING_MAX, QUIET_FROM, QUIET_OVERDRAFT,
+    COMMAND_OVERHEAD_BYTES, COMMIT_TIME_MAX, FINISH_OVERDRAFT, INBOX_COMMANDS, QUIET_FROM,
+    QUIET_OVERDRAFT,
 };
 use crate::turns::Lane;
 use crate::{DryRun, Refusal};
@@ -142,8 +138,6 @@ pub struct Admission {
 
 struct State {
     queues: Queues<Admitted>,
-    /// The number of [`Backlog`]s of each lane that has any.
-    backlogs: BTreeMap<Lane, usize>,
     demand: Demand,
     disk: DiskSpace,
     is_paused: bool,
@@ -161,7 +155,6 @@ impl Admission {
             limits,
             state: Mutex::new(State {
                 queues: Queues::new(now),
-                backlogs: BTreeMap::new(),
                 demand: Demand::new(now),
                 disk: DiskSpace::Enough,
                 is_paused: false,
@@ -232,7 +225,6 @@ impl Admission {
         // Among many busy lanes, the share of each is less than one place.
         let is_spared = quietness >= Some(QUIET_FROM) && !state.queues.has_lane(class, lane);
         if is_full
-            || may_shed && state.backlogs.get(&lane) >= Some(&LONG_STEPS_WAITING_MAX)
             || may_shed
                 && state
                     .queues
@@ -289,6 +281,29 @@ impl Admission {
             .collect()
     }
 
+    /// The commands for existing instances after a ticket that have waited at least this long.
+    pub(crate) fn targets_after(&self, after: u64, waited: Duration) -> Vec<(u64, Option<Target>)> {
+        let target = |admitted: &Admitted| match &admitted.work {
+            Work::Command(command, _) => Target::of(command),
+            Work::DryRun(_) => None,
+        };
+        let state = self.state();
+        let older = (state.queues).older(Class::Finish, after + 1, waited, Instant::now());
+        older
+            .map(|(ticket, admitted)| (ticket, target(admitted)))
+            .collect()
+    }
+
+    /// The first ticket of a class from one on whose command has waited at least this long.
+    pub(crate) fn first_waiting(&self, class: Class, from: u64, waited: Duration) -> Option<u64> {
+        let state = self.state();
+        let first = state
+            .queues
+            .older(class, from, waited, Instant::now())
+            .next();
+        first.map(|(ticket, _)| ticket)
+    }
+
     /// Gives these commands their lanes, if they have any.
     pub(crate) fn sort(&self, sorted: Vec<(u64, Option<Lane>)>) {
         if !sorted.is_empty() {
@@ -315,6 +330,13 @@ impl Admission {
         state.stats.shed += 1;
         self.left(&admitted);
         Some(admitted)
+    }
+
+    /// Takes the selected work, whether or not it is its turn.
+    pub(crate) fn take_selected(&self, is_selected: impl Fn(&Work) -> bool) -> Vec<Admitted> {
+        let taken = self.state().queues.extract(|it| is_selected(&it.work));
+        taken.iter().for_each(|admitted| self.left(admitted));
+        taken
     }
 
     pub(crate) fn take_all(&self) -> Vec<Admitted> {

@@ -3,9 +3,10 @@
 //! **Invariants**
 //! - It goes back only if it is reset, and never stands still while time passes.
 //! - It follows a forward jump of the wall clock only once the jump has lasted, so that a clock
-//!   that is wrong for a moment fires no timers.
+//!   that is wrong for a moment fires no timers. Until then it is in doubt, and nothing is dated.
 //! - While it is ahead of the wall clock (which was set back, or differs from the last leader's),
-//!   it runs at half speed until the wall clock has caught up.
+//!   it runs at half speed until the wall clock has caught up. After a step back, that begins only
+//!   once the step has lasted as long as it was large: if it is undone, no time must be missing.
 
 use skep_system::cluster_clock::JUMP_CONFIRMED_AFTER;
 use tracing::warn;
@@ -38,6 +39,10 @@ struct Last {
     monotonic: i64,
     /// When the wall clock was first seen to have jumped ahead, unless it has returned.
     jumped_at: Option<i64>,
+    /// When that jump is followed: a small one need not last longer than it is large.
+    confirmed_at: i64,
+    /// Until when it keeps its full speed after the wall clock was set back.
+    slows_at: i64,
     /// Whether a warning was logged that this clock is far ahead of the wall clock.
     is_ahead: bool,
     /// The odd millisecond left over at half speed.
@@ -47,12 +52,14 @@ struct Last {
 impl Clock {
     /// Returns the time at a reading.
     pub fn read(&mut self, reading: Reading) -> i64 {
-        self.wall = reading.wall;
+        let before = std::mem::replace(&mut self.wall, reading.wall);
         let Some(last) = &mut self.last else {
             self.last = Some(Last {
                 time: reading.wall,
                 monotonic: reading.monotonic,
                 jumped_at: None,
+                confirmed_at: 0,
+                slows_at: i64::MIN,
                 is_ahead: false,
                 left_over: 0,
             });
@@ -61,6 +68,9 @@ impl Clock {
         let passed = (reading.monotonic - last.monotonic).max(0);
         last.monotonic += passed;
         let ahead = reading.wall - (last.time + passed);
+        if reading.wall - (before + passed) < -STEP_MS_MAX && ahead < 0 {
+            last.slows_at = last.monotonic - ahead;
+        }
         if ahead > STEP_MS_MAX {
             last.doubt(passed, reading.wall, ahead);
         } else {
@@ -90,8 +100,13 @@ impl Clock {
     /// Milliseconds after which the clock has to be read even if nothing happens.
     pub fn read_again_in(&self) -> Option<i64> {
         let last = self.last.as_ref()?;
-        let jumped_at = last.jumped_at?;
-        Some((jumped_at + CONFIRMED_AFTER_MS - last.monotonic).max(0))
+        last.jumped_at?;
+        Some((last.confirmed_at - last.monotonic).max(0))
+    }
+
+    /// Whether the wall clock has jumped ahead, and has neither returned nor been followed.
+    pub fn is_in_doubt(&self) -> bool {
+        self.last.as_ref().is_some_and(|it| it.jumped_at.is_some())
     }
 }
 
@@ -100,12 +115,13 @@ impl Last {
         let jumped_at = *self.jumped_at.get_or_insert_with(|| {
             warn!(
                 ahead_ms = ahead,
-                "the system clock has jumped ahead; the partition follows it if it is still ahead after {CONFIRMED_AFTER_MS} ms"
+                "the system clock has jumped ahead; the partition pauses for at most {CONFIRMED_AFTER_MS} ms, and follows it if it is still ahead then"
             );
             self.monotonic
         });
         self.time += passed;
-        if self.monotonic - jumped_at >= CONFIRMED_AFTER_MS {
+        self.confirmed_at = jumped_at + ahead.min(CONFIRMED_AFTER_MS);
+        if self.monotonic >= self.confirmed_at {
             warn!(
                 ahead_ms = ahead,
                 "the partition now follows the system clock that jumped ahead"
@@ -121,11 +137,15 @@ impl Last {
         if is_ahead && !self.is_ahead {
             warn!(
                 ahead_ms = -ahead,
-                "the partition's clock is ahead of the system clock; it runs at half speed until the system clock has caught up"
+                "the partition's clock is ahead of the system clock; if that lasts, it runs at half speed until the system clock has caught up"
             );
         }
         self.is_ahead = is_ahead;
-        let doubled = passed + self.left_over;
+        let slowed = self
+            .monotonic
+            .saturating_sub(self.slows_at)
+            .clamp(0, passed);
+        let doubled = 2 * passed - slowed + self.left_over;
         self.left_over = doubled % 2;
         self.time = wall.max(self.time + doubled / 2);
     }
@@ -205,17 +225,29 @@ mod tests {
     }
 
     #[test]
+    fn a_small_jump_is_doubted_only_for_its_length() {
+        let mut node = Node::new();
+        node.set_by = 3_000;
+        assert_eq!((node.time_after(0), node.time_after(2_999)), (0, 2_999));
+        assert!(node.clock.is_in_doubt());
+        assert_eq!(node.time_after(1), 6_000);
+        assert!(!node.clock.is_in_doubt());
+    }
+
+    #[test]
     fn clock_set_back_slows_time_until_the_wall_clock_catches_up() {
         let mut node = Node::new();
         assert_eq!(node.time_after(60_000), 60_000);
         node.set_by = -20_000;
-        assert_eq!(node.time_after(20_000), 70_000);
+        assert_eq!(node.time_after(0), 60_000);
+        assert_eq!(node.time_after(20_000), 80_000, "it may be undone");
+        assert_eq!(node.time_after(20_000), 90_000);
         // However often the clock is read, no time is lost.
         for _ in 0..20_000 {
             node.time_after(1);
         }
-        assert_eq!(node.time_after(0), 80_000);
-        assert_eq!(node.time_after(10_000), 90_000);
+        assert_eq!(node.time_after(0), 100_000);
+        assert_eq!(node.time_after(10_000), 110_000);
     }
 
     #[test]

@@ -4,12 +4,12 @@
 //! - A stored timer before `unread` waits here, is held, or is among those to check.
 //! - The timers of a root process instance, and of all that it has called, keep their order.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use skep_engine::due_timers::{self, DueTimer};
 use skep_engine::limits::DUE_COMMANDS_MAX;
-use skep_protocol::Command;
+use skep_protocol::{Command, Key};
 use skep_state::{Read, StateError};
 
 use crate::limits::{DUE_TIMER_READS_MAX, DUE_TIMERS_MAX, TURNS_AFTER};
@@ -21,8 +21,9 @@ pub(crate) struct DueTimers {
     /// The commands of the first of them. One whose timer is cancelled meanwhile is rejected, as in
     /// Zeebe; the other timers leave no record then.
     commands: BTreeMap<DueTimer, Command>,
-    /// Timers that wait for an earlier request to their instance.
+    /// Timers that wait for an earlier command until the next look, and their root instances.
     held: BTreeMap<DueTimer, Lane>,
+    held_roots: BTreeSet<Key>,
     /// Where reading goes on. This also skips the tombstones of all earlier timers.
     unread: DueTimer,
     /// Timers before that which were written or taken since the last look, and may be stored.
@@ -41,6 +42,7 @@ impl Default for DueTimers {
             waiting: Turns::default(),
             commands: BTreeMap::new(),
             held: BTreeMap::new(),
+            held_roots: BTreeSet::new(),
             unread: DueTimer::FIRST,
             to_check: Vec::new(),
             time: i64::MIN,
@@ -76,6 +78,7 @@ impl DueTimers {
             *self = DueTimers::default();
         }
         self.time = time;
+        self.release();
         if self.is_empty() {
             self.busy_for = Duration::ZERO;
         }
@@ -130,15 +133,22 @@ impl DueTimers {
         Some(timer)
     }
 
-    /// Sets the timer that was taken last aside, until [`DueTimers::release`].
-    pub fn hold(&mut self) {
+    /// Sets the timer that was taken last aside, until the next look.
+    pub fn hold(&mut self, root: Key) {
+        self.held_roots.insert(root);
         let taken = self.to_check.pop().zip(self.taken);
         let (timer, lane) = taken.expect("a timer was taken");
         self.held.insert(timer, lane);
     }
 
+    /// The root instances that have a held timer, which their later timers must not overtake.
+    pub const fn held_roots(&self) -> &BTreeSet<Key> {
+        &self.held_roots
+    }
+
     /// Lets the held timers take their turns again.
-    pub fn release(&mut self) {
+    fn release(&mut self) {
+        self.held_roots.clear();
         for (timer, lane) in std::mem::take(&mut self.held) {
             if !self.waiting.contains(timer) {
                 self.waiting.push(lane, timer);

@@ -37,6 +37,9 @@ pub enum Refusal {
     WriteRate,
     /// The disk is full; the command has not been and will not be executed.
     DiskFull,
+    /// The clock has jumped ahead, and the partition waits whether that lasts; the command has not
+    /// been and will not be executed.
+    ClockStep,
     /// Another site is taking over; the command has not been and will not be executed.
     Fenced,
 }

@@ -1,14 +1,12 @@
 //! Runs the engine on one input, and handles an evaluation that does not finish.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
 
-use skep_engine::{Context, Failed, Failure, Input, LongExpression, Outcome, Subject};
+use skep_engine::{Context, Failed, Failure, Input, Outcome, Subject};
 use skep_state::{Layer, LimitExceeded, Transaction};
 use tracing::{error, warn};
 
-use crate::admission::Backlog;
-use crate::own_work::{Own, Stopwatch};
+use crate::own_work::Own;
 use crate::replica::Replica;
 use crate::{Consensus, Effects, ReplicaError};
 
@@ -33,28 +31,13 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         }
         let mut txn = Transaction::new(&self.overlay);
         let (engine, watch) = (&mut self.engine, &mut *self.crash_marker);
-        let long_steps = &mut self.own_work.long_steps;
-        let step = input.deferrable();
-        // Another thread would keep a run from being repeated.
-        let is_whole = self.stopwatch == Stopwatch::Records
-            || step.is_some_and(|step| long_steps.has_failed(step));
-        let resumed = step.and_then(|step| long_steps.resumed(step));
-        let result = catch_unwind(AssertUnwindSafe(|| match is_whole {
-            true => engine
-                .process_watched(input, &mut txn, context, watch)
-                .map(Ok),
-            false => engine.process_sliced(input, &mut txn, context, watch, resumed.as_deref()),
+        let result = catch_unwind(AssertUnwindSafe(|| {
+            engine.process_watched(input, &mut txn, context, watch)
         }));
         self.crash_marker.completed();
         let writes = txn.into_writes();
-        if let Some(step) = step.filter(|_| !matches!(result, Ok(Ok(Err(_))))) {
-            self.forget_long_step(step);
-        }
         let failure = match result {
-            Ok(evaluated) => {
-                let outcome = evaluated?.or_else(|long| self.defer(input, long))?;
-                return Ok((outcome, writes));
-            }
+            Ok(outcome) => return Ok((outcome?, writes)),
             Err(panic) => failure_of(
                 &*panic,
                 "the command is rejected, or its process instance is banned",
@@ -66,27 +49,6 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             .failed(input.clone(), &mut txn, context, &failure)?;
         let writes = txn.into_writes();
         Ok(self.take_failed(failed, writes))
-    }
-
-    /// Sets a request, or a continuation and its chain, aside: an evaluation without effect.
-    fn defer(
-        &mut self,
-        input: &Input,
-        expression: LongExpression,
-    ) -> Result<Outcome, ReplicaError> {
-        match input {
-            Input::Continuation { position, command } => {
-                let origin = self.own_work.origin();
-                let backlog = Backlog::new(Arc::clone(&self.admission), command, origin);
-                self.own_work.defer(*position, expression, backlog);
-            }
-            Input::Client {
-                command,
-                request: Some(request),
-            } => self.defer_request(command, *request, expression)?,
-            _ => unreachable!("no other input is deferred"),
-        }
-        Ok(Outcome::default())
     }
 
     fn take_failed(&mut self, failed: Failed, writes: Layer) -> (Outcome, Layer) {

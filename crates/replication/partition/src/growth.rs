@@ -20,7 +20,7 @@ use crate::{Consensus, DryRun, Effects, Refusal, ReplicaError};
 pub(crate) struct Grown {
     /// The partition count, if the state has one.
     count: Option<u32>,
-    is_awaiting: bool,
+    pub is_awaiting: bool,
     /// Whether it awaits partition 1's first command, which is the announcement.
     is_unannounced: bool,
 }

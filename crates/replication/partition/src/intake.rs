@@ -31,7 +31,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     }
 
     /// The lane of the process that a command for an existing instance names by a key.
-    pub(crate) fn lane_of(&self, target: Option<Target>) -> Result<Option<Lane>, ReplicaError> {
+    fn lane_of(&self, target: Option<Target>) -> Result<Option<Lane>, ReplicaError> {
         let process = target.map(|it| it.process(&self.overlay)).transpose()?;
         Ok(process
             .flatten()
@@ -63,7 +63,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         if is_turn && let Some(admitted) = self.admission.take() {
             self.envelopes_in_a_row = 0;
             self.queue
-                .push_front(queued(admitted.work, admitted.submitted));
+                .push_front(queued(admitted.work, admitted.submitted, self.now));
             self.reservations.push(admitted.memory);
         }
     }
@@ -71,10 +71,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Moves all commands to the queue, which is about to be refused.
     pub(crate) fn take_all_admitted(&mut self) {
         self.reservations.clear();
-        self.release_long_requests();
         let all = self.admission.take_all().into_iter();
         self.queue
-            .extend(all.map(|one| queued(one.work, one.submitted)));
+            .extend(all.map(|one| queued(one.work, one.submitted, self.now)));
     }
 
     /// Refuses the new work that has waited too long.
@@ -122,11 +121,12 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 /// Envelopes finish work, and a command can cause many of them.
 const ENVELOPES_IN_A_ROW_MAX: u32 = 8;
 
-fn queued(work: Work, submitted: Instant) -> Queued {
+pub(crate) fn queued(work: Work, submitted: Instant, now: i64) -> Queued {
     match work {
         Work::Command(command, request) => Queued::Input {
             input: Input::Client { command, request },
             submitted: Some(submitted),
+            arrived: now - submitted.elapsed().as_millis() as i64,
         },
         Work::DryRun(dry_run) => Queued::DryRun(dry_run),
     }

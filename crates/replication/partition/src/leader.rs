@@ -13,7 +13,7 @@ use tracing::{error, info};
 
 use crate::dry_run::Held;
 use crate::limits::{ANNOUNCED_TYPES_MAX, DUE_POLL_MS, EPOCH_RETRY_MS};
-use crate::own_work::OwnWork;
+use crate::own_work::{OwnWork, chain_lane};
 use crate::replica::Replica;
 use crate::{Activity, Consensus, Effects, EpochStart, Refusal, ReplicaError, Role};
 use skep_engine::tables::clock::Setting;
@@ -156,6 +156,8 @@ pub(crate) struct InFlight {
     pub checkpoint: CheckpointId,
     /// Metrics of its records.
     pub activity: Activity,
+    /// Whether its evaluations took so long that the next batch waits until it is applied.
+    pub is_long: bool,
     /// When it was proposed.
     pub proposed: Instant,
 }
@@ -296,7 +298,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             self.clock.not_before(self.applied.time);
         }
         self.forget_measured();
-        self.own_work = OwnWork::of(continuations::positions(&self.overlay, usize::MAX)?);
+        let mut left = Vec::new();
+        for position in continuations::positions(&self.overlay, usize::MAX)? {
+            left.push((chain_lane(&self.overlay, position)?, position));
+        }
+        self.own_work = OwnWork::of(left);
         self.find_crash_loops()?;
         self.read_growth()?;
         self.begin_epoch_of_cuts()?;

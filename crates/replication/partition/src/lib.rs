@@ -4,8 +4,7 @@
 //! [`Replica`] is a state machine without threads or clocks: events go in, [`Effects`] come out.
 //! [`thread`] runs it on a thread of its own; the simulator runs many on one thread. It reads a
 //! clock only for [`ReplicaMetrics`] and, after [`Replica::go_by_clock`], to share processing time:
-//! that changes the order of evaluations and the size of batches, never a result. Only then does it
-//! start threads, for long expressions.
+//! that changes the order of evaluations and the size of batches, never a result.
 //!
 //! **Invariants**
 //! - A batch is applied if its epoch is the current one and its sequence the next; otherwise it is
@@ -31,6 +30,7 @@ mod bookkeeping;
 mod boxed;
 mod channels;
 mod clock;
+mod clock_pause;
 pub mod consensus;
 mod crash_marker;
 mod cuts;
@@ -52,11 +52,10 @@ mod job_types;
 mod job_waiters;
 mod leader;
 pub mod limits;
-mod long_requests;
-mod long_steps;
 mod metrics;
 mod open_incidents;
 mod own_work;
+mod precedence;
 mod process;
 mod replace;
 pub mod replay;

@@ -117,8 +117,8 @@ pub const BATCH_TIME_MAX: Duration = Duration::from_millis(10);
 /// the two take turns.
 pub const ASKED_AHEAD_MAX: Duration = Duration::from_millis(5);
 
-/// The same in the other direction. After long evaluations of its own, a partition gives external
-/// commands more time, since clients are waiting.
+/// The same in the other direction. After its own work, a partition gives external commands more
+/// time, since clients are waiting.
 pub const OWN_AHEAD_MAX: Duration = Duration::from_millis(50);
 
 /// Bytes of applied writes after which the active layer is written to the store.
@@ -147,14 +147,12 @@ pub const DUE_POLL_MS: i64 = 20;
 /// The same while no write has named an earlier due time: a safeguard, rare enough to cost nothing.
 pub const DUE_RECHECK_MS: i64 = 1_000;
 
-/// Milliseconds between two looks whether a long expression has its result.
-pub const LONG_STEP_POLL_MS: i64 = 5;
+/// An evaluation of this length is made up for: the partition answers what it has evaluated before
+/// it goes on, and other kinds of work get their time first.
+pub const LONG_EVALUATION: Duration = Duration::from_millis(100);
 
-/// Threads of a partition for long expressions, so that a shorter one need not wait for a neighbour's.
-pub const LONG_STEPS_RUNNING_MAX: usize = 4;
-
-/// Steps of a process that may wait for their long expressions before its new work is refused.
-pub const LONG_STEPS_WAITING_MAX: usize = 64;
+/// Milliseconds between two readings of the clock while a partition pauses after a step.
+pub const CLOCK_PAUSE_POLL_MS: i64 = 100;
 
 /// Commands whose process is looked up before a batch, which takes a fraction of its time.
 pub const SORTED_AT_ONCE: usize = 1_024;

@@ -5,8 +5,8 @@
 //! - Own work and external commands take turns by processing time, so that neither delays the other
 //!   for long.
 //! - The follow-up commands of one evaluation, and those that follow from them, form a *chain* and
-//!   are evaluated in order. Chains take turns, so that a process with very many steps does not
-//!   hold up the others.
+//!   are evaluated in order. Chains take turns, and once they have to wait, by the evaluation time
+//!   of their tenants and processes.
 //! - The chains are in the partition's state, by position; this module only has their order. The
 //!   order may differ from leader to leader, the result of an evaluation does not.
 
@@ -14,16 +14,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use skep_engine::due_timers::DueTimer;
-use skep_engine::{Deferrable, LongExpression};
-use skep_protocol::{
-    Command, Key, Position, ProcessInstanceIntent, Record, RecordValue, RequestId,
-};
+use skep_engine::owners::process_of_continuation;
+use skep_protocol::{Command, Key, Position, ProcessInstanceIntent, Record, RecordValue};
+use skep_state::{Read, StateError};
 
-use crate::admission::Backlog;
 use crate::due_timers::DueTimers;
-use crate::limits::{ASKED_AHEAD_MAX, OWN_AHEAD_MAX};
-use crate::long_steps::LongSteps;
-use crate::turns::Lane;
+use crate::limits::{ASKED_AHEAD_MAX, LONG_EVALUATION, OWN_AHEAD_MAX, TURNS_AFTER};
+use crate::turns::{Lane, Turns};
 
 /// The next piece of the partition's own work.
 #[derive(Debug, PartialEq)]
@@ -48,8 +45,22 @@ struct Chain {
     busiest: (u64, i64),
     /// The steps of all instances.
     total: u64,
-    /// The lane of the client's command that has begun it.
-    origin: Option<Lane>,
+    /// The lane of the first process that it has continued.
+    lane: Option<Lane>,
+}
+
+/// The lane of the root process that a stored follow-up command continues, if it names one.
+pub(crate) fn chain_lane(state: &dyn Read, position: Position) -> Result<Option<Lane>, StateError> {
+    let process = process_of_continuation(state, position)?;
+    Ok(process.map(|(tenant, definition)| Lane::of(&tenant, definition.0)))
+}
+
+/// The kinds of own work, which alternate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Due,
+    Timer,
+    Chain,
 }
 
 /// Queues of the partition's own work; see the module documentation.
@@ -57,10 +68,16 @@ struct Chain {
 pub(crate) struct OwnWork {
     due: VecDeque<Command>,
     pub timers: DueTimers,
-    chains: VecDeque<Chain>,
-    /// The chains that wait for a long expression, by their first position.
-    deferred: BTreeMap<Position, Chain>,
-    pub long_steps: LongSteps,
+    /// By the order of their arrival.
+    chains: BTreeMap<u64, Chain>,
+    arrivals: u64,
+    turns: Turns<u64>,
+    /// The evaluation time of chains since none was left.
+    busy_for: Duration,
+    /// The kind of the running evaluation.
+    running: Option<Kind>,
+    /// For each kind, the time that the others get first after its long evaluation.
+    debts: [Duration; 3],
     /// The chain of the running evaluation: the evaluation's follow-up commands are appended to it.
     current: Chain,
     /// Nothing is evaluated before this time.
@@ -76,12 +93,30 @@ pub(crate) struct OwnWork {
 
 impl OwnWork {
     /// Queues the follow-up commands that a new leader finds in the state. Nobody knows any more
-    /// which belong together, so they form one chain.
-    pub fn of(continuations: Vec<Position>) -> OwnWork {
+    /// which belong together, so those of a lane form one chain.
+    pub fn of(continuations: Vec<(Option<Lane>, Position)>) -> OwnWork {
+        let mut chains: BTreeMap<Option<Lane>, Chain> = BTreeMap::new();
+        for (lane, position) in continuations {
+            chains
+                .entry(lane)
+                .or_default()
+                .positions
+                .push_back(position);
+        }
+        let mut chains = Vec::from_iter(chains);
+        chains.sort_by_key(|(_, chain)| chain.positions[0]);
         let mut own = OwnWork::default();
-        own.current.positions.extend(continuations);
-        own.evaluated(Vec::new());
+        for (lane, chain) in chains {
+            own.queue(Chain { lane, ..chain });
+        }
         own
+    }
+
+    fn queue(&mut self, chain: Chain) {
+        self.arrivals += 1;
+        self.turns
+            .push(chain.lane.unwrap_or_default(), self.arrivals);
+        self.chains.insert(self.arrivals, chain);
     }
 
     /// Whether no own work is queued.
@@ -156,64 +191,66 @@ impl OwnWork {
             self.current.positions.is_empty(),
             "one evaluation after the other"
         );
-        let is_due = self.is_due_next || self.chains.is_empty();
-        self.is_due_next = !is_due;
-        if is_due && let Some(due) = self.next_due() {
-            return Some(due);
+        self.running = self.next_kind();
+        match self.running? {
+            Kind::Due => self.due.pop_front().map(Own::Due),
+            Kind::Timer => self.timers.take().map(Own::Timer),
+            Kind::Chain => {
+                let (_, arrival) = match self.busy_for < TURNS_AFTER {
+                    true => self.turns.oldest()?,
+                    false => self.turns.fairest()?,
+                };
+                self.turns.remove(arrival);
+                self.current = self.chains.remove(&arrival).expect("it had a turn");
+                let position = self.current.positions.pop_front();
+                Some(Own::Continuation(position.expect("a chain is not empty")))
+            }
         }
-        self.current = self.chains.pop_front()?;
-        let position = self.current.positions.pop_front();
-        Some(Own::Continuation(position.expect("a chain is not empty")))
     }
 
-    /// Timers alternate with the other due commands.
-    fn next_due(&mut self) -> Option<Own> {
-        self.was_timer = !self.timers.is_empty() && (!self.was_timer || self.due.is_empty());
-        match self.was_timer {
-            true => self.timers.take().map(Own::Timer),
-            false => self.due.pop_front().map(Own::Due),
+    /// Chains alternate with what is due, and timers with the other due commands.
+    fn next_kind(&mut self) -> Option<Kind> {
+        let waiting = [
+            self.due.is_empty(),
+            self.timers.is_empty(),
+            self.chains.is_empty(),
+        ]
+        .map(|it| !it);
+        let entitled = [0, 1, 2].map(|kind| waiting[kind] && self.debts[kind].is_zero());
+        let [due, timer, chain] = if entitled.contains(&true) {
+            entitled
+        } else {
+            waiting
+        };
+        let is_due = self.is_due_next || !chain;
+        self.is_due_next = !is_due;
+        if is_due {
+            self.was_timer = timer && (!self.was_timer || !due);
+        }
+        match (is_due && self.was_timer, is_due && due) {
+            (true, _) => Some(Kind::Timer),
+            (_, true) => Some(Kind::Due),
+            _ => chain.then_some(Kind::Chain),
         }
     }
 
     /// Ends an evaluation, which has left these follow-up commands.
-    pub fn evaluated(&mut self, continuations: Vec<Position>) {
+    pub fn evaluated(
+        &mut self,
+        continuations: Vec<Position>,
+        lane_of: impl FnOnce(Position) -> Result<Option<Lane>, StateError>,
+    ) -> Result<(), StateError> {
         self.current.positions.extend(continuations);
-        let chain = std::mem::take(&mut self.current);
-        if !chain.positions.is_empty() {
-            self.chains.push_back(chain);
-        }
-    }
-
-    /// Notes the lane of the client's command with which the running chain begins.
-    pub fn set_origin(&mut self, lane: Lane) {
-        self.current.origin = Some(lane);
-    }
-
-    /// See [`OwnWork::set_origin`].
-    pub const fn origin(&self) -> Option<Lane> {
-        self.current.origin
-    }
-
-    /// Stops the running chain at a continuation with a long expression.
-    pub fn defer(&mut self, position: Position, expression: LongExpression, backlog: Backlog) {
-        self.current.positions.push_front(position);
-        self.deferred
-            .insert(position, std::mem::take(&mut self.current));
-        let step = Deferrable::Continuation(position);
-        self.long_steps.defer(step, expression, backlog);
-    }
-
-    /// Continues the chains that can go on, until it finds a request that can.
-    pub fn resume(&mut self) -> Option<RequestId> {
-        loop {
-            match self.long_steps.poll()? {
-                Deferrable::Request(request) => return Some(request),
-                Deferrable::Continuation(position) => {
-                    let chain = self.deferred.remove(&position);
-                    self.chains.push_front(chain.expect("it was deferred"));
-                }
+        let mut chain = std::mem::take(&mut self.current);
+        if let Some(&first) = chain.positions.front() {
+            if chain.lane.is_none() {
+                chain.lane = lane_of(first)?;
             }
+            self.queue(chain);
+        } else if self.chains.is_empty() {
+            self.busy_for = Duration::ZERO;
         }
+        Ok(())
     }
 
     /// Puts back a piece of work that has to be evaluated again.
@@ -228,10 +265,30 @@ impl OwnWork {
     /// Counts the processing time of an evaluation.
     pub fn took(&mut self, is_own: bool, time: Duration) {
         self.timers.took(time);
-        let micros = |time: Duration| time.as_micros() as i64;
-        let time = micros(time.min(OWN_AHEAD_MAX));
-        let ahead = if is_own { time } else { -time };
-        self.ahead = (self.ahead + ahead).clamp(-micros(ASKED_AHEAD_MAX), micros(OWN_AHEAD_MAX));
+        let is_long = time >= LONG_EVALUATION;
+        if let Some(kind) = self.running.take() {
+            self.debts = self.debts.map(|debt| debt.saturating_sub(time));
+            if is_long {
+                self.debts[kind as usize] = time;
+            }
+            if kind == Kind::Chain {
+                self.turns
+                    .charge(self.current.lane.unwrap_or_default(), time);
+                self.busy_for += time;
+            }
+        }
+        // After a long command, clients still must not wait for much more.
+        let lead_max = match (is_own, is_long) {
+            (true, true) => time,
+            (true, false) => OWN_AHEAD_MAX,
+            (false, true) => LONG_EVALUATION,
+            (false, false) => ASKED_AHEAD_MAX,
+        };
+        let [time, lead_max] = [time, lead_max].map(|it| it.as_micros() as i64);
+        self.ahead = match is_own {
+            true => (self.ahead + time).min(lead_max),
+            false => (self.ahead - time).max(-lead_max),
+        };
     }
 }
 
@@ -261,9 +318,18 @@ mod tests {
 
     use super::*;
 
+    fn left(positions: &[i64]) -> OwnWork {
+        OwnWork::of(positions.iter().map(|it| (None, Position(*it))).collect())
+    }
+
+    fn leave(own: &mut OwnWork, positions: &[i64]) {
+        let positions = positions.iter().copied().map(Position).collect();
+        own.evaluated(positions, |_| Ok(None)).unwrap();
+    }
+
     fn evaluate(own: &mut OwnWork, leaves: &[i64]) -> Option<i64> {
         let next = own.next()?;
-        own.evaluated(leaves.iter().copied().map(Position).collect());
+        leave(own, leaves);
         Some(match next {
             Own::Continuation(position) => position.0,
             Own::Due(_) | Own::Timer(_) => 0,
@@ -272,8 +338,8 @@ mod tests {
 
     #[test]
     fn chains_take_turns_and_each_keeps_its_order() {
-        let mut own = OwnWork::of(vec![Position(1), Position(2), Position(3)]);
-        own.evaluated(vec![Position(10), Position(11)]);
+        let mut own = left(&[1, 2, 3]);
+        leave(&mut own, &[10, 11]);
         assert_eq!(evaluate(&mut own, &[20]), Some(1));
         assert_eq!(evaluate(&mut own, &[]), Some(10));
         let rest: Vec<i64> = std::iter::from_fn(|| evaluate(&mut own, &[])).collect();
@@ -283,7 +349,7 @@ mod tests {
 
     #[test]
     fn due_commands_and_chains_take_turns() {
-        let mut own = OwnWork::of(vec![Position(1), Position(2)]);
+        let mut own = left(&[1, 2]);
         let timer = Command::new(Key(1), TimerIntent::Trigger, values::Timer::default());
         own.add_due(vec![timer.clone(), timer]);
         let all: Vec<i64> = std::iter::from_fn(|| evaluate(&mut own, &[])).collect();
@@ -292,32 +358,62 @@ mod tests {
 
     #[test]
     fn repeated_command_comes_before_the_rest_of_its_chain() {
-        let mut own = OwnWork::of(vec![Position(1), Position(2)]);
+        let mut own = left(&[1, 2]);
         let first = own.next().unwrap();
         own.again(first);
-        own.evaluated(Vec::new());
+        leave(&mut own, &[]);
         assert_eq!(own.next(), Some(Own::Continuation(Position(1))));
     }
 
     #[test]
     fn own_work_and_client_commands_take_turns_by_time_used() {
-        let mut own = OwnWork::of(vec![Position(1)]);
+        let mut own = left(&[1]);
         assert!(own.is_first());
         own.took(true, Duration::from_secs(9));
+        own.took(false, Duration::from_secs(8));
         assert!(!own.is_first());
-        own.took(false, OWN_AHEAD_MAX / 2);
-        assert!(!own.is_first());
-        own.took(false, OWN_AHEAD_MAX / 2);
-        assert!(
-            own.is_first(),
-            "a very long evaluation is not made up for all the time"
-        );
+        own.took(false, Duration::from_secs(1));
+        assert!(own.is_first());
         own.took(false, Duration::from_secs(9));
-        own.took(true, ASKED_AHEAD_MAX);
-        own.took(true, Duration::from_micros(1));
-        assert!(
-            !own.is_first(),
-            "nor does what is asked keep anybody waiting for long"
+        own.took(true, OWN_AHEAD_MAX);
+        assert!(own.is_first());
+        own.took(true, OWN_AHEAD_MAX + Duration::from_micros(1));
+        assert!(!own.is_first(), "clients are not kept waiting for long");
+    }
+
+    /// The order of evaluations, of which the positions below 100 take a second each.
+    fn order(own: &mut OwnWork) -> Vec<i64> {
+        let evaluate = || {
+            let position = match own.next()? {
+                Own::Continuation(position) => position.0,
+                Own::Due(_) | Own::Timer(_) => 1_000,
+            };
+            own.took(
+                true,
+                Duration::from_millis(if position < 100 { 1_000 } else { 1 }),
+            );
+            leave(own, &[]);
+            Some(position)
+        };
+        std::iter::from_fn(evaluate).collect()
+    }
+
+    #[test]
+    fn processes_of_a_new_leader_take_turns_by_time() {
+        let [busy, quiet] = [1, 2].map(|key| Some(Lane::of(&Default::default(), key)));
+        let stored =
+            [1, 2, 3, 101, 102, 103].map(|it| (if it < 100 { busy } else { quiet }, Position(it)));
+        assert_eq!(
+            order(&mut OwnWork::of(stored.into())),
+            [1, 101, 102, 103, 2, 3]
         );
+    }
+
+    #[test]
+    fn due_commands_get_their_time_after_a_long_continuation() {
+        let mut own = left(&[1, 2]);
+        let timer = Command::new(Key(1), TimerIntent::Trigger, values::Timer::default());
+        own.add_due(vec![timer; 3]);
+        assert_eq!(order(&mut own), [1, 1_000, 1_000, 1_000, 2]);
     }
 }

@@ -11,15 +11,15 @@ use skep_protocol::{BatchHeader, CheckpointId, Position, RequestId, WriteOp};
 use skep_state::{Layer, Op};
 use tracing::error;
 
-use crate::admission::{Class, lane};
+use crate::admission::Class;
 use crate::backups::required_before;
 use crate::due_fronts::FromFronts;
 use crate::leader::{InFlight, Leadership, Leading};
 use crate::limits::{
-    BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, BATCH_TIME_MAX, BATCHES_IN_FLIGHT_MAX, DRY_RUNS_HELD_MAX,
-    DUE_RECHECK_MS, LONG_STEP_POLL_MS, REQUESTS_HELD_MAX,
+    BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, BATCH_TIME_MAX, BATCHES_IN_FLIGHT_MAX,
+    CLOCK_PAUSE_POLL_MS, DRY_RUNS_HELD_MAX, DUE_RECHECK_MS, LONG_EVALUATION, REQUESTS_HELD_MAX,
 };
-use crate::own_work::{Own, OwnWork, Stopwatch};
+use crate::own_work::{Own, OwnWork, Stopwatch, chain_lane};
 use crate::replica::{Queued, Replica};
 use crate::{Activity, Consensus, Effects, ReplicaError};
 
@@ -60,10 +60,12 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         if self.has_room() && std::mem::take(&mut self.leading().is_time_reset) {
             self.propose_barrier(None);
         }
+        if self.is_clock_paused {
+            return self.process_paused();
+        }
         self.shed_late();
         self.feed_due()?;
         self.feed_bans();
-        self.resume_long_step();
         self.sort_admitted()?;
         // What is not proposed takes no room, which would end its turn.
         let mut unproposed = Duration::ZERO;
@@ -96,7 +98,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             return false;
         };
         let holds_enough = |last: &InFlight| {
-            last.dry_runs.len() >= DRY_RUNS_HELD_MAX || last.requests.len() >= REQUESTS_HELD_MAX
+            last.is_long
+                || last.dry_runs.len() >= DRY_RUNS_HELD_MAX
+                || last.requests.len() >= REQUESTS_HELD_MAX
         };
         leading.is_serving
             && leading.in_flight.len() < BATCHES_IN_FLIGHT_MAX
@@ -196,7 +200,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             Some(Setting::Ahead(ahead)) => Some(at.saturating_sub(ahead).max(leading.next_poll())),
             None => Some(at.max(leading.next_poll())),
         });
-        let works = !self.fences.known.is_on();
+        let works = !self.fences.known.is_on() && !self.is_clock_paused;
         // Without room, nothing can be done before the next event, which makes room.
         let due = due
             .into_iter()
@@ -208,16 +212,17 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             .admission
             .ready_in()
             .map(|time| self.now + time.as_micros().div_ceil(1_000) as i64);
-        let is_deferring = self.own_work.long_steps.is_busy();
         let held_back = own
             .into_iter()
             .chain(admitted)
-            .chain(is_deferring.then_some(self.now + LONG_STEP_POLL_MS))
             .min()
             .filter(|_| works && self.has_room());
         // What is left after a turn in which nothing was proposed.
         let is_left = !self.queue.is_empty() || works && !self.offers.is_empty();
-        let waiting = (self.has_room() && is_left).then_some(self.now);
+        let waiting = match self.is_clock_paused {
+            true => Some(self.now + CLOCK_PAUSE_POLL_MS),
+            false => (self.has_room() && is_left).then_some(self.now),
+        };
         let counts_on = self.remembered.open_incidents.known().is_none();
         let counting = counts_on.then_some(self.now);
         let cut = self.cuts.wake_at(self.has_room(), self.now);
@@ -280,6 +285,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 dry_runs: Vec::new(),
                 checkpoint: CheckpointId::NONE,
                 activity: Activity::default(),
+                is_long: false,
                 proposed: Instant::now(),
             },
             #[cfg(feature = "testkit")]
@@ -378,22 +384,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 
     fn next_own(&mut self, building: &mut Building) -> Result<Option<Input>, ReplicaError> {
         while self.own_work.is_ready(self.now) && self.is_open(building) {
-            match self.own_work.next() {
-                Some(Own::Due(command)) => return Ok(Some(Input::Internal(command))),
-                Some(Own::Timer(timer)) => {
-                    if self.is_behind_request(timer)? {
-                        self.own_work.timers.hold();
-                    } else if let Some(command) =
-                        self.own_work.timers.command(&self.overlay, timer)?
-                    {
-                        return Ok(Some(Input::Internal(command)));
-                    }
-                    // It is held or was cancelled, which counts as an evaluation without effect.
-                    let took = Stopwatch::Records.read(Duration::ZERO, 0);
-                    self.own_work.took(true, took);
-                    building.took += took;
-                    building.commands += 1;
-                }
+            let command = match self.own_work.next() {
+                Some(Own::Due(command)) => self.unless_preceded(command, building.time)?,
+                Some(Own::Timer(timer)) => self.trigger_unless_preceded(timer, building.time)?,
                 Some(Own::Continuation(position)) => {
                     let input = Engine::continuation(&self.overlay, position)?;
                     return Ok(Some(
@@ -401,7 +394,15 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                     ));
                 }
                 None => break,
+            };
+            if let Some(command) = command {
+                return Ok(Some(Input::Internal(command)));
             }
+            // It has to wait or was cancelled, which counts as an evaluation without effect.
+            let took = Stopwatch::Records.read(Duration::ZERO, 0);
+            self.own_work.took(true, took);
+            building.took += took;
+            building.commands += 1;
         }
         Ok(None)
     }
@@ -422,7 +423,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             return Ok(None);
         }
         let (input, submitted) = match self.queue.pop_front() {
-            Some(Queued::Input { input, submitted }) => (input, submitted),
+            Some(Queued::Input {
+                input, submitted, ..
+            }) => (input, submitted),
             Some(Queued::DryRun(_)) => unreachable!("a dry run is never taken as an input"),
             None => return Ok(None),
         };
@@ -450,7 +453,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let begun = Instant::now();
         let (mut outcome, writes) = self.evaluate_safely(&input, &context)?;
         let elapsed = begun.elapsed();
-        let request = request_of(&input).filter(|it| !self.long_requests.contains_key(it));
+        let request = request_of(&input);
         if let Some((instance, reason)) = outcome.banned.as_deref() {
             error!(
                 process_instance_key = instance.0,
@@ -469,14 +472,13 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 
         building.took += took;
         self.note_jobs(&input, &mut outcome);
-        self.account(&input, &mut outcome, took);
-        self.charge(&input, &outcome, begun, elapsed);
         self.overlay.absorb(writes);
+        self.account(&input, &mut outcome, took)?;
+        self.charge(&input, &outcome, begun, elapsed);
         if self.grown.depends_on(&input) {
             self.read_growth()?;
         }
         if outcome.purges {
-            self.release_long_requests();
             self.own_work = OwnWork::default();
         }
         if outcome.sets_clock {
@@ -522,7 +524,12 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     }
 
     /// Counts an evaluation's time and steps, and queues its follow-up commands.
-    fn account(&mut self, input: &Input, outcome: &mut Outcome, took: Duration) {
+    fn account(
+        &mut self,
+        input: &Input,
+        outcome: &mut Outcome,
+        took: Duration,
+    ) -> Result<(), ReplicaError> {
         let is_own = matches!(input, Input::Internal(_) | Input::Continuation { .. });
         // Timers and follow-up commands finish work, so they get three times as much as new work.
         let is_new = matches!(input, Input::Client { command, .. } if Class::of(command.intent) == Class::Start);
@@ -530,12 +537,10 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             .took(is_own, if is_new { took * 3 } else { took });
         if !outcome.continuations.is_empty() {
             self.own_work.count_steps(&outcome.records);
-            if let Input::Client { command, .. } = input {
-                self.own_work.set_origin(lane(command));
-            }
         }
-        self.own_work
-            .evaluated(std::mem::take(&mut outcome.continuations));
+        let continuations = std::mem::take(&mut outcome.continuations);
+        let lane_of = |position| chain_lane(&self.overlay, position);
+        Ok(self.own_work.evaluated(continuations, lane_of)?)
     }
 
     fn propose(&mut self, mut building: Building) {
@@ -545,6 +550,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         building.effects.activity.last_position = building.effects.last_position;
         let checkpoint = building.effects.checkpoint;
         self.cuts.proposed(building.records, checkpoint, self.now);
+        building.effects.is_long = building.took >= LONG_EVALUATION;
         building.effects.proposed = Instant::now();
         let leading = self.leading();
         let header = BatchHeader {

@@ -1,14 +1,12 @@
 //! The replica: its parts, and how it handles events.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use prost::Message as _;
 use skep_engine::{Engine, EngineConfig, Input, Rules, Subject, TimeZone};
-use skep_protocol::{
-    BatchEncoder, CheckpointId, Command, Fence, Key, NodeId, PartitionId, RequestId,
-};
+use skep_protocol::{BatchEncoder, CheckpointId, Command, Fence, Key, NodeId, PartitionId};
 use skep_state::{Applied, Overlay, Store};
 use skep_system::memory::Reservation;
 use tracing::{info, warn};
@@ -30,12 +28,12 @@ use crate::leader::{Leadership, Lost};
 use crate::limits::{
     ENVELOPES_WAITING_MAX, EPOCH_RETRY_MS, LAYER_AGE_MS_MAX, REPLAY_BYTES_MAX, ReplicaLimits,
 };
-use crate::long_requests::LongRequest;
 use crate::metrics::ReplicaMetrics;
 use crate::metrics::activity::Remembered;
 use crate::metrics::ages::Ages;
 use crate::open_incidents::OpenIncidents;
 use crate::own_work::{OwnWork, Stopwatch};
+use crate::precedence::WaitingRoots;
 use crate::replace::HeldBack;
 use crate::undelivered::Undelivered;
 use crate::windows::{Outbox, Windows};
@@ -82,6 +80,8 @@ pub(crate) enum Queued {
         input: Input,
         /// When a client's command was received, unless it was evaluated before.
         submitted: Option<Instant>,
+        /// The earliest time at which it may have arrived, by the replica's clock.
+        arrived: i64,
     },
     /// A command that is only tried.
     DryRun(DryRun),
@@ -92,6 +92,7 @@ impl From<Input> for Queued {
         Queued::Input {
             input,
             submitted: None,
+            arrived: i64::MAX,
         }
     }
 }
@@ -115,7 +116,7 @@ pub struct Replica<C, E> {
     pub(crate) queue: VecDeque<Queued>,
     /// The partition's own work.
     pub(crate) own_work: OwnWork,
-    pub(crate) long_requests: BTreeMap<RequestId, LongRequest>,
+    pub(crate) waiting_roots: WaitingRoots,
     pub(crate) job_waiters: Option<Arc<JobWaiters>>,
     /// Job types whose waiters are still to be served.
     pub(crate) offers: Vec<Offer>,
@@ -149,6 +150,10 @@ pub struct Replica<C, E> {
     pub(crate) clock: Clock,
     /// The clock's latest reading.
     pub(crate) now: i64,
+    /// Its reading when the last run began.
+    ran_at: i64,
+    /// Whether the leader evaluates nothing, because the clock has jumped ahead.
+    pub(crate) is_clock_paused: bool,
     pub(crate) log_bytes_since_rotation: usize,
     pub(crate) rotated_at: i64,
     /// Bytes of applied entries that are not reported to consensus yet.
@@ -195,7 +200,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             offers: Vec::new(),
             stopwatch: Stopwatch::default(),
             admission: Arc::new(Admission::new(FlowControl::default())),
-            long_requests: BTreeMap::new(),
+            waiting_roots: WaitingRoots::default(),
             reservations: Vec::new(),
             envelopes_in_a_row: 0,
             due_fronts: DueFronts::default(),
@@ -213,6 +218,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             to_refuse: Vec::new(),
             clock: Clock::default(),
             now: 0,
+            ran_at: 0,
+            is_clock_paused: false,
             log_bytes_since_rotation: 0,
             rotated_at: 0,
             untold_bytes: 0,
@@ -246,6 +253,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             } => self.queue.push_back(Queued::Input {
                 input: Input::Client { command, request },
                 submitted: Some(submitted),
+                arrived: self.now,
             }),
             Event::DryRun(dry_run) => self.queue.push_back(Queued::DryRun(dry_run)),
             Event::Envelope(envelope) => self.take_envelope(envelope)?,
@@ -281,6 +289,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     /// events, and when [`Replica::wake_in`] says so.
     pub fn run(&mut self, now: Reading) -> Result<(), ReplicaError> {
         self.now = self.clock.read(now);
+        self.ran_at = self.now;
+        let may_jump = self.admission.limits.node.clock.may_jump();
+        self.is_clock_paused = may_jump || self.clock.is_in_doubt();
         if self.is_leading() {
             self.fail_given_up();
             self.resend_overdue()?;
@@ -343,7 +354,12 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.correct_cut(&envelope)?;
         let has_work = self.hear_cut(&envelope) || self.compare_channel(&envelope)?;
         if has_work && room && !matches!(self.leadership, Leadership::Follower) {
-            self.queue.push_back(Input::Envelope(envelope).into());
+            self.queue.push_back(Queued::Input {
+                input: Input::Envelope(envelope),
+                submitted: None,
+                // It may have waited for the whole of the last run.
+                arrived: self.ran_at,
+            });
         }
         Ok(())
     }

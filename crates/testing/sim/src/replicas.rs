@@ -298,6 +298,7 @@ impl World {
                     | Refusal::WriteRate
                     | Refusal::DiskFull
                     | Refusal::Memory
+                    | Refusal::ClockStep
                     | Refusal::Fenced => partition.reference.once.refuse(partition.id, request),
                 }
             }

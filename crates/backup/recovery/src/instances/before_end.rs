@@ -142,6 +142,7 @@ impl Replay {
                     ordered_outputs: config.ordered_outputs,
                     variables_in_job_completed: config.variables_in_job_completed,
                     expression_steps_max: config.expression_steps_max,
+                    expression_bytes_max: config.memory.expression(1),
                     sampler: None,
                     keys_above: config.data.keys_above,
                 },

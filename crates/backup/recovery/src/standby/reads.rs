@@ -147,6 +147,7 @@ impl StandbyData {
                 ordered_outputs: config.ordered_outputs,
                 variables_in_job_completed: config.variables_in_job_completed,
                 expression_steps_max: config.expression_steps_max,
+                expression_bytes_max: config.memory.expression(config.local_partitions()),
                 sampler: None,
                 keys_above: config.data.keys_above,
             },

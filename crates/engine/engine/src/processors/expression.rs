@@ -54,10 +54,7 @@ fn evaluate(
         }));
     };
     let invalid = |reason: String| Ok(Err(Rejection::invalid_argument(reason)));
-    // The result of a long evaluation is valid only for the expression that was compiled then.
-    let earlier = p.resumed.as_ref().and_then(|it| it.finished.first());
-    let earlier = earlier.map(|finished| Ok(finished.expression().clone()));
-    let expression = match earlier.unwrap_or_else(|| Expression::parse(source)) {
+    let expression = match Expression::parse(source) {
         Ok(expression) => expression,
         Err(error) => return invalid(error.to_string()),
     };

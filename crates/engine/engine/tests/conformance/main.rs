@@ -15,6 +15,7 @@ mod cancel;
 mod combinations;
 mod compensation;
 mod conditions;
+mod costly_expressions;
 mod create;
 mod decisions;
 mod deletion;

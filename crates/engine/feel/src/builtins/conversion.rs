@@ -31,6 +31,7 @@ fn string(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
         text @ Value::String(_) => Ok(text.clone()),
         value => {
             evaluator.charge(value.bytes() / 4)?;
+            evaluator.check_memory(value.bytes())?;
             let mut out = String::new();
             text::write(evaluator.dialect, value, &mut out);
             Ok(evaluator.text(out)?)
@@ -122,6 +123,7 @@ fn from_json(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
 
 fn to_json(evaluator: &mut Evaluator<'_>, args: Args<'_>) -> Answer {
     evaluator.charge(args.value(0).bytes() / 4)?;
+    evaluator.check_memory(args.value(0).bytes())?;
     let mut out = String::new();
     text::write_json(evaluator.dialect, args.value(0), &mut out);
     Ok(evaluator.text(out)?)

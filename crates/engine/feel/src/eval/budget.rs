@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::{Evaluated, Evaluator, Stop};
 use crate::error::Failure;
-use crate::limits::{BYTES_PER_FUEL, FUEL_PER_ELEMENT, MEMORY_BYTES_MAX};
+use crate::limits::{BYTES_PER_FUEL, FUEL_PER_ELEMENT};
 use crate::value::Value;
 
 /// Memory of an item or entry, and of an empty list or context.
@@ -39,9 +39,7 @@ impl Evaluator<'_> {
     pub(crate) fn charge(&mut self, steps: u64) -> Evaluated<()> {
         if let Some(rest) = self.fuel.checked_sub(steps) {
             self.fuel = rest;
-            if rest >= self.fuel_after_slice {
-                return Ok(());
-            }
+            return Ok(());
         }
         Err(Stop::new(Failure::OutOfFuel {
             fuel: self.env.fuel,
@@ -62,8 +60,20 @@ impl Evaluator<'_> {
 
     pub(crate) fn hold(&mut self, bytes: u64) -> Evaluated<()> {
         self.held_bytes = self.held_bytes.saturating_add(bytes);
-        if self.held_bytes > MEMORY_BYTES_MAX {
-            return Err(Stop::new(Failure::OutOfMemory));
+        self.check_memory(self.held_bytes)
+    }
+
+    /// A result with shared parts is small until the caller writes it out, and copies that text.
+    pub(super) fn check_result(&self, result: Value) -> Evaluated {
+        self.check_memory(2 * result.bytes())?;
+        Ok(result)
+    }
+
+    /// Fails if a value of this size must not be created.
+    pub(crate) fn check_memory(&self, bytes: u64) -> Evaluated<()> {
+        let limit = self.env.memory_bytes;
+        if bytes > limit {
+            return Err(Stop::new(Failure::OutOfMemory { limit }));
         }
         Ok(())
     }

@@ -77,8 +77,6 @@ pub(crate) struct Evaluator<'e> {
     scope: &'e dyn Scope,
     pub(crate) env: &'e Environment,
     pub(crate) fuel: u64,
-    /// The fuel that is left at the end of the slice.
-    fuel_after_slice: u64,
     /// Estimated memory of the created values that may still be alive.
     held_bytes: u64,
     depth: u32,
@@ -107,7 +105,6 @@ impl<'e> Evaluator<'e> {
             scope,
             env,
             fuel: env.fuel.saturating_sub(env.spent_steps),
-            fuel_after_slice: 0,
             held_bytes: env.held_bytes,
             depth: 0,
             locals: Vec::new(),
@@ -124,12 +121,11 @@ impl<'e> Evaluator<'e> {
         self.evaluate()
     }
 
-    /// `None` if the evaluation exceeds its slice.
-    pub(crate) fn run_slice(mut self, is_traced: bool) -> Option<crate::deferral::Traced> {
+    pub(crate) fn run_traced(
+        mut self,
+    ) -> (Result<Evaluation, EvaluationError>, Option<TableTrace>) {
         let root = self.program.root;
-        self.fuel_after_slice = self.fuel.saturating_sub(self.env.slice);
         self.traced = match self.program.node(root) {
-            _ if !is_traced => None,
             Node::Table(_) => Some(root),
             Node::Checked { value, .. } => match self.program.node(*value) {
                 Node::Table(_) => Some(*value),
@@ -139,7 +135,7 @@ impl<'e> Evaluator<'e> {
         };
         self.trace = self.traced.map(|_| Box::default());
         let result = self.evaluate();
-        (self.fuel >= self.fuel_after_slice).then(|| (result, self.trace.map(|trace| *trace)))
+        (result, self.trace.map(|trace| *trace))
     }
 
     fn evaluate(&mut self) -> Result<Evaluation, EvaluationError> {
@@ -150,6 +146,7 @@ impl<'e> Evaluator<'e> {
         };
         let fuel = self.fuel;
         let result = self.eval(&frame, self.program.root);
+        let result = result.and_then(|value| self.check_result(value));
         let steps = fuel - self.fuel;
         self.scope.count_steps(steps);
         match result {

@@ -36,12 +36,6 @@ pub struct Number {
 }
 
 impl Number {
-    /// Whether both are equal, and have the same scale.
-    pub(crate) fn is_identical(self, other: Number) -> bool {
-        let parts = |it: Number| (it.low, it.high, it.exponent, it.negative);
-        parts(self) == parts(other)
-    }
-
     pub const ZERO: Number = Number {
         low: 0,
         high: 0,

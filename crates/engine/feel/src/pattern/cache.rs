@@ -16,6 +16,12 @@ use crate::limits::PATTERN_CACHE_BYTES_MAX;
 static SHARED: LazyLock<Cache<Key, Entry, Bytes>> =
     LazyLock::new(|| Cache::with_weighter(8192, PATTERN_CACHE_BYTES_MAX, Bytes));
 
+/// Limits the memory of the patterns that this process keeps between evaluations. No result depends
+/// on that.
+pub fn limit_pattern_cache(bytes: u64) {
+    SHARED.set_capacity(bytes.min(PATTERN_CACHE_BYTES_MAX));
+}
+
 #[derive(Clone)]
 struct Entry {
     compilation: Compilation,
@@ -92,7 +98,7 @@ impl Patterns {
 
 pub(super) fn pattern(evaluator: &mut Evaluator<'_>, key: &Key) -> Result<Arc<Pattern>> {
     let patterns = &mut evaluator.patterns;
-    if patterns.bytes > PATTERN_CACHE_BYTES_MAX {
+    if patterns.bytes > evaluator.env.memory_bytes / 2 {
         *patterns = Patterns::default();
     }
     if let Some(known) = patterns.entries.get(key) {

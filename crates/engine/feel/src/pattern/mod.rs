@@ -19,6 +19,7 @@ mod translate;
 mod tree;
 
 pub(crate) use cache::Patterns;
+pub use cache::limit_pattern_cache;
 pub(crate) use replacement::Replacement;
 pub(crate) use search::Search;
 pub(crate) use tree::Flags;

@@ -10,9 +10,7 @@ use super::compiled::{Automaton, Key, Pattern};
 use super::meter::{self, MeteredText};
 use super::{Flags, PatternLimit, Result, cache};
 use crate::eval::Evaluator;
-use crate::limits::{
-    AUTOMATON_BYTES_MAX, PATTERN_READS_PER_STEP, PATTERN_STACK_BYTES_MAX, STEPS_OF_AN_AUTOMATON,
-};
+use crate::limits::{AUTOMATON_BYTES_MAX, PATTERN_READS_PER_STEP, STEPS_OF_AN_AUTOMATON};
 
 /// The most that one read adds to the backtracking stack, roughly.
 const STACK_BYTES_PER_READ: u64 = 32;
@@ -179,7 +177,7 @@ impl<'t> Search<'t> {
         let mut reads_max = steps_max
             .saturating_mul(PATTERN_READS_PER_STEP)
             .div_ceil(weight);
-        let depth_allowed = PATTERN_STACK_BYTES_MAX / STACK_BYTES_PER_READ;
+        let depth_allowed = evaluator.env.memory_bytes / STACK_BYTES_PER_READ;
         if self.depth_max() > depth_allowed {
             reads_max = reads_max.min(depth_allowed);
         }

@@ -63,7 +63,8 @@ fn memory_limit_counts_only_live_values() {
     let text = r#"string join(for i in 1..100000 return "0123456789")"#;
     let run = |body| evaluate(&format!("{{s: {text}, r: for i in 1..200 return {body}}}"));
     run(r#"s + s = "a""#).unwrap();
-    assert_eq!(run("s + s").unwrap_err(), Failure::OutOfMemory);
+    let limit = skep_feel::limits::MEMORY_BYTES_MAX;
+    assert_eq!(run("s + s").unwrap_err(), Failure::OutOfMemory { limit });
 }
 
 #[test]

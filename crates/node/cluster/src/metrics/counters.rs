@@ -73,7 +73,7 @@ impl Counters {
             Ok(()) => (Some(&self.accepted), false),
             Err(Refusal::Busy) => (Some(&self.too_many), true),
             Err(Refusal::WriteRate) => (Some(&self.too_fast), true),
-            Err(Refusal::DiskFull | Refusal::Memory) => (None, true),
+            Err(Refusal::DiskFull | Refusal::Memory | Refusal::ClockStep) => (None, true),
             Err(Refusal::NotLeader | Refusal::LeaderLost | Refusal::Fenced) => (None, false),
         };
         count(&self.received);

@@ -59,23 +59,15 @@ impl Class {
     }
 }
 
-/// The lane of the starts that name a process by its id, or else by the key of a definition.
-pub(super) fn process_lane(tenant: &Tenant, id: &str, definition: i64) -> Lane {
-    Lane::of(tenant, (id, if id.is_empty() { definition } else { 0 }))
-}
-
 /// With whom a command takes turns, as far as it says that. The leader looks up the process of a key.
-pub(crate) fn lane(command: &Command) -> Lane {
+pub(super) fn lane(command: &Command) -> Lane {
     let subject: (&str, i64) = match &command.value {
         RecordValue::JobBatch(it) => (&it.job_type, -1),
         _ if !Class::of(command.intent).is_new_work() => return Lane::default(),
-        RecordValue::ProcessInstanceCreation(it) => {
-            return process_lane(
-                &command.tenant,
-                &it.bpmn_process_id,
-                it.process_definition_key,
-            );
+        RecordValue::ProcessInstanceCreation(it) if it.bpmn_process_id.is_empty() => {
+            ("", it.process_definition_key)
         }
+        RecordValue::ProcessInstanceCreation(it) => (&it.bpmn_process_id, 0),
         RecordValue::DecisionEvaluation(it) => (&it.decision_id, it.decision_key),
         RecordValue::Message(it) => (&it.name, 0),
         RecordValue::MessageCorrelation(it) => (&it.name, 0),

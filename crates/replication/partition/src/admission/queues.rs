@@ -249,6 +249,20 @@ impl<T> Queues<T> {
         unsorted.map(|(ticket, waiting)| (*ticket, &waiting.item))
     }
 
+    /// The commands of a class from a ticket on that have waited at least this long.
+    pub fn older(
+        &self,
+        class: Class,
+        from: u64,
+        waited: Duration,
+        now: Instant,
+    ) -> impl Iterator<Item = (u64, &T)> {
+        let waiting = self.queues[class as usize].waiting.range(from..);
+        waiting
+            .take_while(move |(_, it)| now - it.since >= waited)
+            .map(|(ticket, it)| (*ticket, &it.item))
+    }
+
     /// Moves these to their lanes, unless they have left.
     pub fn sort(&mut self, sorted: Vec<(u64, Option<Lane>)>) {
         let queue = &mut self.queues[Class::Finish as usize];
@@ -275,6 +289,18 @@ impl<T> Queues<T> {
 
     pub fn remove(&mut self, class: Class, ticket: u64) -> Option<T> {
         self.queues[class as usize].remove(ticket)
+    }
+
+    /// Removes the selected commands.
+    pub fn extract(&mut self, is_selected: impl Fn(&T) -> bool) -> Vec<T> {
+        let mut taken = Vec::new();
+        for queue in &mut self.queues {
+            for (ticket, one) in queue.waiting.extract_if(.., |_, it| is_selected(&it.item)) {
+                queue.turns.remove(ticket);
+                taken.push(one.item);
+            }
+        }
+        taken
     }
 
     pub fn drain(&mut self) -> Vec<T> {

@@ -131,36 +131,6 @@ fn withdrawn_command_frees_its_place_and_memory() {
     );
 }
 
-#[test]
-fn waiting_long_steps_refuse_the_starts_of_their_process_only() {
-    use skep_protocol::{ProcessInstanceIntent, values::ProcessInstance};
-    let admission = Arc::new(Admission::new(FlowControl::default()));
-    let step = ProcessInstance {
-        bpmn_process_id: "slow".into(),
-        process_definition_key: 7,
-        ..Default::default()
-    };
-    let step = Command::new(Key(1), ProcessInstanceIntent::ActivateElement, step);
-    let admits = || {
-        [("slow", -1), ("", 7), ("quiet", -1)].map(|(id, process_definition_key)| {
-            let value = ProcessInstanceCreation {
-                bpmn_process_id: id.into(),
-                process_definition_key,
-                ..Default::default()
-            };
-            let start = Command::new(Key::NONE, ProcessInstanceCreationIntent::Create, value);
-            submit(&admission, start).is_ok()
-        })
-    };
-    let backlog = |_| Backlog::new(Arc::clone(&admission), &step, None);
-    let mut waiting = Vec::from_iter((0..LONG_STEPS_WAITING_MAX).map(backlog));
-    assert_eq!(admits(), [false, false, true]);
-    waiting.pop();
-    assert_eq!(admits(), [true; 3]);
-    waiting.clear();
-    assert!(admission.state().backlogs.is_empty());
-}
-
 fn start_of(process: &str) -> Command {
     let value = ProcessInstanceCreation {
         bpmn_process_id: process.into(),

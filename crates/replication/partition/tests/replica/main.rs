@@ -14,6 +14,7 @@ mod followers;
 mod growth;
 mod job_waiters;
 mod key_floor;
+mod precedence;
 mod refused;
 mod replaced;
 mod sizes;

@@ -4,7 +4,8 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use crate::support::Place;
-use skep_protocol::{ClockIntent, Command, Key, RejectionType, ResponseResult, values};
+use skep_partition::Refusal;
+use skep_protocol::{ClockIntent, Command, JobIntent, Key, RejectionType, ResponseResult, values};
 
 const HOUR: i64 = 3_600_000;
 
@@ -24,7 +25,6 @@ fn a_clock_that_is_wrong_for_a_moment_times_nothing_out() {
     place.set_by = HOUR;
     place.now += 20_000;
     place.settle();
-    assert!(place.activate().is_empty());
     place.set_by = 0;
     place.now += 20_000;
     place.settle();
@@ -55,10 +55,77 @@ fn a_clock_that_was_set_back_holds_nothing_up_for_long() {
     place.set_by = -HOUR;
     place.now += 60_000;
     place.settle();
-    assert!(place.activate().is_empty(), "time goes at half speed");
-    place.now += 61_000;
-    place.settle();
     assert_eq!(place.activate().len(), 1);
+}
+
+/// Lets time pass, and returns the number of jobs that can be activated then.
+fn jobs_after(place: &mut Place, millis: i64) -> usize {
+    place.now += millis;
+    place.settle();
+    place.activate().len()
+}
+
+#[test]
+fn no_duration_begins_while_a_step_ahead_is_in_doubt() {
+    for (lasts, has_failover) in [(true, false), (false, false), (true, true), (false, true)] {
+        let mut place = Place::new(&[]);
+        place.lead();
+        place.deploy_task();
+        place.create();
+        if has_failover {
+            place = Place::new(&place.log);
+        }
+        place.set_by = 14 * HOUR;
+        if has_failover {
+            place.lead();
+        }
+        let activation = place.submit(Place::activation());
+        place.settle();
+        assert_eq!(place.refusal(activation), Some(Refusal::ClockStep));
+        place.set_by *= i64::from(lasts);
+        assert_eq!(jobs_after(&mut place, 30_000), 1);
+        assert_eq!(jobs_after(&mut place, 59_999), 0);
+        assert_eq!(jobs_after(&mut place, 1_000), 1);
+    }
+}
+
+#[test]
+fn back_off_that_is_requested_in_doubt_begins_after_it() {
+    let mut place = Place::new(&[]);
+    place.lead();
+    place.deploy_task();
+    place.create();
+    let failure = values::Job {
+        retries: 1,
+        retry_back_off: 60_000,
+        ..Default::default()
+    };
+    let failure = Command::new(place.activate()[0], JobIntent::Fail, failure);
+    place.set_by = 14 * HOUR;
+    let request = place.submit(failure);
+    place.settle();
+    assert_eq!(
+        (place.answer(request), place.refusal(request)),
+        (None, None)
+    );
+    assert_eq!(jobs_after(&mut place, 30_000), 0);
+    assert!(place.answer(request).unwrap().is_ok());
+    assert_eq!(jobs_after(&mut place, 59_999), 0);
+    assert_eq!(jobs_after(&mut place, 1_000), 1);
+}
+
+#[test]
+fn a_step_back_that_is_undone_shortens_no_duration() {
+    let mut place = Place::new(&[]);
+    place.lead();
+    place.deploy_task();
+    place.create();
+    place.set_by = -HOUR;
+    place.settle();
+    assert_eq!(jobs_after(&mut place, 600_000), 1);
+    place.set_by = 0;
+    assert_eq!(jobs_after(&mut place, 59_999), 0);
+    assert_eq!(jobs_after(&mut place, 1_000), 1);
 }
 
 fn set_clock(place: &mut Place, intent: ClockIntent, time: i64) -> ResponseResult {

@@ -6,11 +6,11 @@ use crate::support::Place;
 use bytes::Bytes;
 use skep_bpmn::builder::ProcessBuilder;
 use skep_bpmn::shapes::large;
+use skep_engine::tables::continuations;
 use skep_partition::limits::BATCHES_IN_FLIGHT_MAX;
-use skep_partition::{ConsensusEvent, Event, Refusal};
+use skep_partition::{ConsensusEvent, Event};
 use skep_protocol::{
-    Command, ExpressionIntent, JobIntent, Key, LogEntry, MessageIntent,
-    ProcessInstanceCreationIntent, ProcessInstanceModificationIntent, RecordType, RecordValue,
+    Command, Key, LogEntry, MessageIntent, ProcessInstanceCreationIntent, RecordType, RecordValue,
     TimerIntent, values,
 };
 
@@ -79,210 +79,75 @@ fn clients_are_answered_despite_an_endless_loop() {
     }
 }
 
-const SCRIPT: &str =
-    r#"<zeebe:script expression="=sum(for i in 1..size return i)" resultVariable="sum"/>"#;
+/// The events of a log with these values.
+fn events<T>(log: &[Bytes], select: impl Fn(RecordValue) -> Option<T>) -> Vec<T> {
+    let records = log
+        .iter()
+        .flat_map(|entry| match LogEntry::decode(entry).unwrap() {
+            LogEntry::Batch(batch) => batch.records,
+            _ => Vec::new(),
+        });
+    let events = records.filter(|it| it.record_type == RecordType::Event);
+    events.filter_map(|record| select(record.value)).collect()
+}
 
-/// A leader with process `p`, whose script adds the numbers up to `size`.
-fn with_long_expressions(log: &[Bytes]) -> Place {
-    let mut place = Place::new(log);
-    place.replica.go_by_clock();
+/// Release 0.3.0 wrote this log, in which each entry follows its length. After a timer, two tokens
+/// wait before a script that it had moved to another thread.
+#[test]
+fn steps_that_release_0_3_0_has_deferred_are_evaluated() {
+    let golden = include_bytes!("../../../../../testdata/golden/deferred-steps-v1.bin");
+    let (mut rest, mut log) = (&golden[..], Vec::new());
+    while let Some((length, tail)) = rest.split_first_chunk() {
+        let entry;
+        (entry, rest) = tail.split_at(u32::from_le_bytes(*length) as usize);
+        log.push(Bytes::from_static(entry));
+    }
+    let mut place = Place::new(&log);
+    let stored = continuations::positions(&place.replica.inspect().state, usize::MAX);
+    assert_eq!(stored.unwrap().len(), 2);
     place.lead();
-    if log.is_empty() {
-        let process = ProcessBuilder::new("p")
-            .start()
+    let sums = events(&place.log[log.len()..], |value| match value {
+        RecordValue::Variable(it) => Some(it.value.to_string()),
+        _ => None,
+    });
+    assert_eq!(sums, ["80000200000"; 2]);
+    assert_eq!(place.activate().len(), 2);
+}
+
+#[test]
+fn new_leader_keeps_the_turns_between_processes() {
+    let mut place = Place::new(&[]);
+    place.lead();
+    for (id, count) in [("busy", 20), ("quiet", 1)] {
+        let process = ProcessBuilder::new(id).start().timer_catch("wait", "PT1S");
+        let process = process
+            .exclusive_gateway("again")
             .element("scriptTask", "step", "");
-        place.deploy(&process.extension(SCRIPT).end().xml());
+        let script = r#"<zeebe:script expression="=1" resultVariable="one"/>"#;
+        place.deploy(&process.extension(script).connect_to("again").xml());
+        start(&mut place, id, count);
     }
-    place
-}
-
-/// The values of `sum` and of requested expressions, the messages and the incidents, once there are so many.
-fn results(place: &mut Place, count: usize) -> Vec<String> {
-    let (mut found, mut read) = (Vec::new(), 0);
-    while found.len() < count {
-        place.settle();
-        for entry in &place.log[std::mem::replace(&mut read, place.log.len())..] {
-            let LogEntry::Batch(batch) = LogEntry::decode(entry).unwrap() else {
-                continue;
-            };
-            let events = batch
-                .records
-                .into_iter()
-                .filter(|it| it.record_type == RecordType::Event);
-            found.extend(events.filter_map(|record| match record.value {
-                RecordValue::Variable(it) if it.name == "sum" => Some(it.value.to_string()),
-                RecordValue::Expression(it) => Some(it.result.to_string()),
-                RecordValue::Incident(it) => Some(it.error_message.to_string()),
-                _ if record.intent == MessageIntent::Published.into() => Some("message".to_owned()),
-                _ => None,
-            }));
-        }
-        std::thread::yield_now();
-    }
-    found
-}
-
-#[test]
-fn nobody_waits_for_long_expressions_and_their_results_are_the_same() {
-    let mut place = with_long_expressions(&[]);
-    for size in [400_000, 400_001, 3_000_000, 3] {
-        place.submit(Place::creation(&format!(r#"{{"size":{size}}}"#)));
-    }
-    place.submit(publication());
-    let mut found = results(&mut place, 5);
-    // On a busy machine, the first long one may end before this thread continues.
-    found[..3].sort();
-    assert_eq!(found[..4], ["6", "80000200000", "message", "80000600001"]);
-    assert!(found[4].contains("more than 4000000 steps"), "{found:?}");
-}
-
-#[test]
-fn new_leader_evaluates_an_expression_that_a_timer_has_deferred() {
-    let mut place = with_long_expressions(&[]);
-    let process = ProcessBuilder::new("p").start().timer_catch("wait", "PT1S");
-    let process = process.element("scriptTask", "step", "").extension(SCRIPT);
-    place.deploy(&process.end().xml());
-    place.try_create(r#"{"size":400000}"#).unwrap();
-    let before = place.log.len();
-    while place.log.len() == before {
-        place.now += 500;
-        let proposed = place.run();
-        place.commit_all(proposed.into_iter().take(1).collect());
-    }
-    let mut next = with_long_expressions(&place.log);
-    assert_eq!(results(&mut next, 1), ["80000200000"]);
-}
-
-/// Otherwise a boundary event could discard the result of an acknowledged completion.
-#[test]
-fn completion_takes_effect_together_with_its_long_output_mapping() {
-    let mut place = with_long_expressions(&[]);
-    let output = r#"<zeebe:ioMapping><zeebe:output source="=sum(for i in 1..size return i)" target="sum"/></zeebe:ioMapping>"#;
-    let process = ProcessBuilder::new("p")
-        .start()
-        .service_task("task", "work");
-    place.deploy(&process.extension(output).end().xml());
-    place.create();
-    let value = values::Job {
-        variables: r#"{"size":400000}"#.into(),
-        ..Default::default()
-    };
-    let completion = Command::new(place.activate()[0], JobIntent::Complete, value);
-    let request = place.submit(completion);
-    let before = place.log.len();
-    while place.answer(request).is_none() {
-        assert_eq!(place.log.len(), before);
-        place.settle();
-        std::thread::yield_now();
-    }
-    assert!(place.answer(request).unwrap().is_ok());
-    assert_eq!(place.log.len(), before + 1);
-    assert_eq!(results(&mut place, 1), ["80000200000"]);
-}
-
-#[test]
-fn start_with_several_long_expressions_is_answered_after_all() {
-    let mut place = with_long_expressions(&[]);
-    let mut process = ProcessBuilder::new("p").start();
-    for id in ["a", "b", "c", "d"] {
-        process = process.element("scriptTask", id, "").extension(SCRIPT);
-    }
-    place.deploy(&process.service_task("task", "work").end().xml());
-    let before = place.log.len();
-    let request = place.submit(Place::creation(r#"{"size":400000}"#));
-    while place.answer(request).is_none() {
-        place.settle();
-        std::thread::yield_now();
-    }
-    assert_eq!(place.log.len(), before + 1);
-    assert_eq!(place.activate().len(), 1);
-}
-
-#[test]
-fn deadline_does_not_overtake_a_completion_with_a_long_expression() {
-    let mut place = with_long_expressions(&[]);
-    let process = ProcessBuilder::new("p")
-        .start()
-        .service_task("task", "work")
-        .element("scriptTask", "step", "")
-        .extension(SCRIPT)
-        .timer_catch("later", "PT30S")
-        .end()
-        .timer_boundary("deadline", "task", "timeDuration", "PT1S");
-    place.deploy(&process.xml());
-    place.try_create(r#"{"size":400000}"#).unwrap();
-    let job = values::Job::default();
-    let completion = Command::new(place.activate()[0], JobIntent::Complete, job);
-    let request = place.submit(completion);
-    let proposed = place.run();
-    place.commit_all(proposed);
-    place.now += 2_000;
-    while place.answer(request).is_none() {
-        place.settle();
-        std::thread::yield_now();
-    }
-    assert!(place.answer(request).unwrap().is_ok());
-    assert_eq!(fired(&mut place), ["later"]);
-}
-
-#[test]
-fn termination_of_an_element_that_a_token_approaches_is_refused() {
-    let mut place = with_long_expressions(&[]);
-    let process = ProcessBuilder::new("p").start().timer_catch("wait", "PT1S");
-    let process = process.element("scriptTask", "step", "").extension(SCRIPT);
-    place.deploy(&process.end().xml());
-    let instance = match place.try_create(r#"{"size":3000000}"#).unwrap().value {
-        RecordValue::ProcessInstanceCreation(created) => Key(created.process_instance_key),
-        other => panic!("unexpected answer {other:?}"),
-    };
-    let before = place.log.len();
-    while place.log.len() == before {
-        place.now += 500;
+    place.now += 1_000;
+    while continuations::positions(&place.replica.inspect().state, 99)
+        .unwrap()
+        .len()
+        < 21
+    {
         let proposed = place.run();
         place.commit_all(proposed);
     }
-    let value = values::ProcessInstanceModification {
-        terminate_element_ids: vec!["step".to_owned()],
-        ..Default::default()
-    };
-    let intent = ProcessInstanceModificationIntent::Modify;
-    let request = place.submit(Command::new(instance, intent, value));
-    place.settle();
-    let answer = format!("{:?}", place.answer(request));
-    assert!(answer.contains("a token is on its way"), "{answer}");
-}
-
-/// A request for the sum of the numbers up to `size`.
-fn evaluation(size: u32) -> Command {
-    let expression = values::Expression {
-        expression: "=sum(for i in 1..size return i)".to_owned(),
-        variables: format!(r#"{{"size":{size}}}"#),
-        ..Default::default()
-    };
-    Command::new(Key::NONE, ExpressionIntent::Evaluate, expression)
-}
-
-#[test]
-fn nobody_waits_for_a_request_with_a_long_expression() {
-    let mut place = with_long_expressions(&[]);
-    for size in [400_000, 400_001, 3] {
-        place.submit(evaluation(size));
+    let mut next = Place::new(&place.log);
+    next.handle(Event::Consensus(ConsensusEvent::BecameLeader { term: 2 }));
+    for _ in 0..10 {
+        let proposed = next.run();
+        next.commit_all(proposed);
     }
-    place.submit(publication());
-    let mut found = results(&mut place, 4);
-    found[..3].sort();
-    assert_eq!(found, ["6", "80000200000", "message", "80000600001"]);
-}
-
-#[test]
-fn request_with_a_long_expression_is_refused_as_not_executed_by_a_former_leader() {
-    let mut place = with_long_expressions(&[]);
-    let requests = [3_000_000, 3_000_001].map(|size| place.submit(evaluation(size)));
-    assert!(place.run().is_empty());
-    place.handle(Event::Consensus(ConsensusEvent::LostLeadership { term: 1 }));
-    for request in requests {
-        assert_eq!(place.refusal(request), Some(Refusal::NotLeader));
-    }
+    let is_quiet = events(&next.log[place.log.len()..], |value| match value {
+        RecordValue::ProcessInstance(it) => Some(&*it.bpmn_process_id == "quiet"),
+        _ => None,
+    });
+    let percent = 100 * is_quiet.iter().filter(|it| **it).count() / is_quiet.len();
+    assert!((40..=60).contains(&percent), "{percent}");
 }
 
 /// Size of the very large inputs: how much the partition processes at once does not depend on it.
@@ -376,6 +241,10 @@ fn waiting(place: &mut Place, id: &str, duration: &str, count: usize) {
             .timer_catch(&format!("{id}-timer"), duration)
             .xml(),
     );
+    start(place, id, count);
+}
+
+fn start(place: &mut Place, id: &str, count: usize) {
     for _ in 0..count {
         let creation = values::ProcessInstanceCreation {
             bpmn_process_id: id.to_owned(),

@@ -92,10 +92,7 @@ impl World {
             _ => fault.set(simulation, hosts, true),
         }
         sleep(REACTION + OBSERVATION);
-        let success = match fault.is_common() {
-            true => load.success(begun, SLOW_LATENCY),
-            false => load.success(begun + REACTION, NORMAL_LATENCY),
-        };
+        let success = success_despite(fault, load, begun);
         ensure!(
             success >= 0.99,
             "serves",
@@ -233,5 +230,19 @@ impl World {
         lines
             .map(|(labels, value)| Ok((labels.to_owned(), value.parse()?)))
             .collect()
+    }
+}
+
+/// The share of the requests that succeed in time during a fault.
+fn success_despite(fault: Fault, load: &Load, begun: Instant) -> f64 {
+    match fault.is_common() {
+        // Partitions have paused until they followed the jump.
+        true if fault == Fault::AllClocksAhead => {
+            let followed = Instant::now();
+            sleep(REACTION);
+            load.success(followed, SLOW_LATENCY)
+        }
+        true => load.success(begun, SLOW_LATENCY),
+        false => load.success(begun + REACTION, NORMAL_LATENCY),
     }
 }
