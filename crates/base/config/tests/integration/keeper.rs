@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use skep_config::{
-    BackupConfig, BackupStoreConfig, BrokerConfig, ConfigError, KeeperConfig, Recurrence, Source,
-    properties,
+    BackupStoreConfig, BrokerConfig, ConfigError, KeeperConfig, Recurrence, Source, properties,
 };
 
 fn source(yaml: &str, environment: &[(&str, &str)]) -> Source {
