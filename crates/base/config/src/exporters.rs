@@ -48,6 +48,8 @@ pub struct ExporterConfig {
     pub id: String,
     /// Its class and arguments.
     pub kind: ExporterKind,
+    /// Patterns for names of variables whose values its records lack.
+    pub hidden_variables: Vec<String>,
 }
 
 /// The class of an exporter, with its arguments.
@@ -223,7 +225,13 @@ fn read_all(
     move_arguments(&mut newer, &mut older)?;
     for (prefix, exporters) in EXPORTERS.into_iter().zip([older, newer]) {
         for (id, values) in exporters {
-            all.extend(read_one(&format!("{prefix}{id}"), &id, values, notices)?);
+            all.extend(read_one(
+                source,
+                &format!("{prefix}{id}"),
+                &id,
+                values,
+                notices,
+            )?);
         }
     }
     all.sort_by(|a, b| a.id.cmp(&b.id));
@@ -271,6 +279,7 @@ pub(crate) fn is_of_replaced_exporter(source: &Source, name: &str) -> bool {
 }
 
 fn read_one(
+    source: &Source,
     section: &str,
     id: &str,
     mut values: ExporterValues,
@@ -319,9 +328,17 @@ fn read_one(
         )));
     }
     let kind = kind?;
+    // The index, from which rows come, never has the values.
+    let is_revealed = !matches!(kind, ExporterKind::Postgres(_))
+        && args.boolean("revealHiddenVariables")? == Some(true);
+    let hidden_variables = match is_revealed {
+        true => Vec::new(),
+        false => source.list("zeebe.broker.index.hiddenVariables")?,
+    };
     notices.extend(args.finish()?);
     Ok(Some(ExporterConfig {
         id: id.to_owned(),
         kind,
+        hidden_variables,
     }))
 }

@@ -104,6 +104,7 @@ fn json_alone(records: &[Record]) -> Duration {
                 position: Position(1_234_568),
                 timestamp: 1_795_527_404_123,
                 record,
+                hidden: None,
             };
             exported.put_json(&mut out, "8.6.0", Default::default());
         }

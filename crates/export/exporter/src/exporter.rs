@@ -4,6 +4,7 @@ use skep_protocol::{
     BatchHeader, Intent, Need, PartitionId, Position, Record, RecordType, TimelineName,
 };
 
+use crate::hidden::Hidden;
 use crate::{Election, Epochs, ExportError, SinkKind, SinkPosition, SinkState, json};
 
 /// A record to be exported.
@@ -17,6 +18,8 @@ pub struct Exported<'a> {
     pub timestamp: i64,
     /// The record.
     pub record: &'a Record,
+    /// The variables whose values its JSON lacks, if there are any.
+    pub hidden: Option<&'a Hidden>,
 }
 
 impl Exported<'_> {

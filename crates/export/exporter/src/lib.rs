@@ -28,6 +28,7 @@ pub mod file;
 mod filter;
 mod gaps;
 pub mod handover;
+pub mod hidden;
 mod json;
 pub mod limits;
 mod lineage;

@@ -16,6 +16,7 @@ use tracing::{info, warn};
 use crate::checkpoint::CheckpointFile;
 use crate::feed::Phase;
 use crate::filter::Needs;
+use crate::hidden::Hidden;
 use crate::limits::{GATHER_MAX, GATHER_MIN, READ_BYTES};
 use crate::position::Saved;
 use crate::replicas::{OtherReplicas, Replicas};
@@ -44,6 +45,7 @@ pub struct Worker {
     replicas: Replicas,
     exporter: Box<dyn Exporter>,
     needs: Needs,
+    hidden: Option<Hidden>,
     is_local: bool,
     /// The place and the mark of the checkpoint.
     saved: Saved,
@@ -120,6 +122,7 @@ impl Worker {
             log,
             replicas: Replicas::default(),
             needs: Needs::new(&filter, &*exporter),
+            hidden: None,
             is_local: false,
             exporter,
             saved,
@@ -130,6 +133,13 @@ impl Worker {
             status,
             past: resume::Past::default(),
         })
+    }
+
+    /// Hides the values of the variables whose names match these patterns.
+    #[must_use]
+    pub fn hiding(mut self, patterns: &[String]) -> Worker {
+        self.hidden = Some(Hidden::new(patterns)).filter(|it| !it.is_empty());
+        self
     }
 
     /// Sets where the exporter with this id looks for entries that the local log lacks.
@@ -369,6 +379,7 @@ impl Worker {
                 position,
                 timestamp: header.time,
                 record,
+                hidden: self.hidden.as_ref(),
             })?;
         }
         if is_new {

@@ -97,6 +97,7 @@ fn run(entries: &[(i64, Vec<u8>)], need: Option<Need>, with_rows: bool) -> Durat
                     position: Position(position),
                     timestamp: 1_700_000_000_000,
                     record,
+                    hidden: None,
                 };
                 folder.apply(&mut rows, &exported).unwrap();
             }

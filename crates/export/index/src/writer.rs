@@ -94,6 +94,7 @@ impl IndexWriter {
                     position,
                     timestamp,
                     record,
+                    hidden: None,
                 };
                 let added = self
                     .storage
@@ -128,6 +129,7 @@ impl IndexWriter {
                     position,
                     timestamp: header.time,
                     record,
+                    hidden: None,
                 })?;
             }
             position = position.next();

@@ -105,6 +105,7 @@ impl Setup {
             position: Position(1),
             timestamp: 5,
             record: &record,
+            hidden: None,
         };
         (0..count).for_each(|_| self.exporter.export(&exported).unwrap());
         self.exporter.flush().unwrap();

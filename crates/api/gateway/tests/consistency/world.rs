@@ -45,6 +45,7 @@ impl Partition {
                 position: Position(*folded as i64),
                 timestamp: engine.time,
                 record,
+                hidden: None,
             };
             if Folder::needs(record.record_type, record.intent) != Need::Nothing {
                 storage

@@ -187,6 +187,7 @@ impl IndexFolders {
                     position,
                     timestamp,
                     record,
+                    hidden: None,
                 })?;
             }
         }

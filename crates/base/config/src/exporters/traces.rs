@@ -159,6 +159,7 @@ pub(super) fn add(source: &Source, all: &mut Vec<ExporterConfig>) -> Result<(), 
     let exporter = ExporterConfig {
         id: ID.to_owned(),
         kind: ExporterKind::Traces(Box::new(read(source)?)),
+        hidden_variables: Vec::new(),
     };
     all.insert(place, exporter);
     Ok(())

@@ -13,7 +13,7 @@ pub(super) fn creation(object: &mut Object<'_>, value: &BatchOperationCreation) 
     object
         .optional("batchOperationKey", value.batch_operation_key)
         .text("batchOperationType", value.batch_operation_type().name())
-        .text("entityFilter", &value.entity_filter)
+        .filter("entityFilter", &value.entity_filter)
         .object("migrationPlan", |plan| {
             plan.optional(
                 "targetProcessDefinitionKey",

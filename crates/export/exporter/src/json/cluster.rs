@@ -14,8 +14,7 @@ pub(super) fn variable(object: &mut Object<'_>, value: &ClusterVariable) {
         false => "TENANT",
     };
     object
-        .text("name", &value.name)
-        .text("value", &value.value)
+        .variable(&value.name, &value.value)
         .text("scope", scope)
         .text("tenantId", &value.tenant_id)
         .document("metadata", &value.metadata)
@@ -43,7 +42,7 @@ pub(super) fn expression(object: &mut Object<'_>, value: &Expression) {
         .document("resultValue", result)
         .texts("warnings", &value.warnings)
         .optional("scopeKey", value.scope_key)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .objects("referencedSecrets", secrets, |object, name| {
             object.text("storeId", STORE).text("secretReference", name);
         })

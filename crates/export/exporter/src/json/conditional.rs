@@ -23,7 +23,7 @@ pub(super) fn subscription(object: &mut Object<'_>, value: &ConditionalSubscript
 pub(super) fn evaluation(object: &mut Object<'_>, value: &ConditionalEvaluation) {
     object
         .optional("processDefinitionKey", value.process_definition_key)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .objects(
             "startedProcessInstances",
             &value.started,

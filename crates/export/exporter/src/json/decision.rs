@@ -78,8 +78,8 @@ pub(super) fn evaluation(object: &mut Object<'_>, value: &DecisionEvaluation, ke
         .optional("decisionVersion", value.decision_version)
         .text("decisionRequirementsId", &value.decision_requirements_id)
         .optional("decisionRequirementsKey", value.decision_requirements_key)
-        .text("decisionOutput", json_text(&value.decision_output))
-        .document("variables", &value.variables)
+        .decision_value("decisionOutput", &value.decision_output)
+        .variables(&value.variables)
         .text("bpmnProcessId", &value.bpmn_process_id)
         .optional("processDefinitionKey", value.process_definition_key)
         .optional("processInstanceKey", value.process_instance_key)
@@ -109,7 +109,7 @@ fn evaluated(object: &mut Object<'_>, value: &EvaluatedDecision) {
         .optional("decisionKey", value.decision_key)
         .optional("decisionVersion", value.decision_version)
         .text("decisionType", &value.decision_type)
-        .text("decisionOutput", json_text(&value.decision_output))
+        .decision_value("decisionOutput", &value.decision_output)
         .objects("evaluatedInputs", &value.evaluated_inputs, input)
         .objects("matchedRules", &value.matched_rules, rule)
         .tenant();
@@ -119,7 +119,7 @@ fn input(object: &mut Object<'_>, value: &EvaluatedInput) {
     object
         .text("inputId", &value.input_id)
         .text("inputName", &value.input_name)
-        .text("inputValue", json_text(&value.input_value));
+        .decision_value("inputValue", &value.input_value);
 }
 
 fn rule(object: &mut Object<'_>, value: &MatchedRule) {
@@ -133,10 +133,5 @@ fn output(object: &mut Object<'_>, value: &EvaluatedOutput) {
     object
         .text("outputId", &value.output_id)
         .text("outputName", &value.output_name)
-        .text("outputValue", json_text(&value.output_value));
-}
-
-/// A string that contains JSON; an empty one becomes `null`.
-fn json_text(json: &str) -> &str {
-    if json.is_empty() { "null" } else { json }
+        .decision_value("outputValue", &value.output_value);
 }

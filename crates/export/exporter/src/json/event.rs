@@ -16,7 +16,7 @@ pub(super) fn escalation(object: &mut Object<'_>, value: &Escalation) {
 pub(super) fn signal(object: &mut Object<'_>, value: &Signal) {
     object
         .text("signalName", &value.signal_name)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .tenant();
 }
 
@@ -50,6 +50,6 @@ pub(super) fn compensation_subscription(object: &mut Object<'_>, value: &Compens
             "compensationHandlerInstanceKey",
             value.compensation_handler_instance_key,
         )
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .tenant();
 }

@@ -21,7 +21,7 @@ pub(super) fn job(object: &mut Object<'_>, value: &Job) {
         .text("errorMessage", &value.error_message)
         .text("errorCode", &value.error_code)
         .document("customHeaders", &value.custom_headers)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .text("elementId", &value.element_id)
         .optional("elementInstanceKey", value.element_instance_key)
         .text("bpmnProcessId", &value.bpmn_process_id)

@@ -11,11 +11,11 @@ use super::writer::Object;
 pub(super) fn message(object: &mut Object<'_>, value: &Message) {
     object
         .text("name", &value.name)
-        .text("correlationKey", &value.correlation_key)
+        .correlation_key(&value.correlation_key)
         .text("messageId", &value.message_id)
         .number("timeToLive", value.time_to_live)
         .optional("deadline", value.deadline)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .text("businessId", &value.business_id)
         .tenant();
 }
@@ -23,12 +23,12 @@ pub(super) fn message(object: &mut Object<'_>, value: &Message) {
 pub(super) fn correlation(object: &mut Object<'_>, value: &MessageCorrelation) {
     object
         .text("name", &value.name)
-        .text("correlationKey", &value.correlation_key)
+        .correlation_key(&value.correlation_key)
         .optional("messageKey", value.message_key)
         .number("requestId", -1)
         .number("requestStreamId", -1)
         .optional("processInstanceKey", value.process_instance_key)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .text("businessId", &value.business_id)
         .tenant();
 }
@@ -49,9 +49,9 @@ pub(super) fn subscription(object: &mut Object<'_>, value: &MessageSubscription)
         .optional("elementInstanceKey", value.element_instance_key)
         .text("bpmnProcessId", &value.bpmn_process_id)
         .text("messageName", &value.message_name)
-        .text("correlationKey", &value.correlation_key)
+        .correlation_key(&value.correlation_key)
         .optional("messageKey", value.message_key)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .boolean("interrupting", value.interrupting)
         .text("businessId", &value.business_id)
         .tenant()
@@ -67,9 +67,9 @@ pub(super) fn process_subscription(object: &mut Object<'_>, value: &ProcessMessa
         .optional("elementInstanceKey", value.element_instance_key)
         .text("bpmnProcessId", &value.bpmn_process_id)
         .text("messageName", &value.message_name)
-        .text("correlationKey", &value.correlation_key)
+        .correlation_key(&value.correlation_key)
         .optional("messageKey", value.message_key)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .boolean("interrupting", value.interrupting)
         .text("elementId", &value.element_id)
         .text("businessId", &value.business_id)
@@ -86,9 +86,9 @@ pub(super) fn start_event_subscription(
         .text("startEventId", &value.start_event_id)
         .text("messageName", &value.message_name)
         .optional("processInstanceKey", value.process_instance_key)
-        .text("correlationKey", &value.correlation_key)
+        .correlation_key(&value.correlation_key)
         .optional("messageKey", value.message_key)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .tenant()
         .text("businessId", value.business_id());
 }
@@ -97,12 +97,12 @@ pub(super) fn start_request(object: &mut Object<'_>, value: &MessageStartProcess
     object
         .optional("messageKey", value.message_key)
         .text("messageName", &value.message_name)
-        .text("correlationKey", &value.correlation_key)
+        .correlation_key(&value.correlation_key)
         .text("businessId", &value.business_id)
         .optional("processDefinitionKey", value.process_definition_key)
         .text("bpmnProcessId", &value.bpmn_process_id)
         .text("startEventId", &value.start_event_id)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .optional("processInstanceKey", value.process_instance_key)
         .tenant();
 }
@@ -115,7 +115,7 @@ pub(super) fn start_release(
         object
             .optional("processInstanceKey", value.process_instance_key)
             .text("bpmnProcessId", &value.bpmn_process_id)
-            .text("correlationKey", &value.correlation_key)
+            .correlation_key(&value.correlation_key)
             .text("businessId", &value.business_id)
             .tenant();
     });

@@ -48,7 +48,7 @@ pub(crate) fn put_record(
     let rejection = record.rejection.as_ref();
     let rejection_type = rejection.map_or("NULL_VAL", |rejection| rejection.rejection_type.name());
     let reason = rejection.map_or("", |Rejection { reason, .. }| reason);
-    Object::write(out, record.tenant.id(), |object| {
+    Object::write(out, record.tenant.id(), exported.hidden, |object| {
         object
             .number("position", exported.position.0)
             .optional("sourceRecordPosition", record.source_position.0)

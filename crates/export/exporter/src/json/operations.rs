@@ -118,7 +118,7 @@ fn activate(object: &mut Object<'_>, value: &ActivateInstruction) {
 fn variables(object: &mut Object<'_>, value: &VariableInstruction) {
     object
         .text("elementId", &value.element_id)
-        .document("variables", &value.variables);
+        .variables(&value.variables);
 }
 
 pub(super) fn migration(object: &mut Object<'_>, value: &ProcessInstanceMigration) {

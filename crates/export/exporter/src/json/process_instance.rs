@@ -35,7 +35,7 @@ pub(super) fn creation(object: &mut Object<'_>, value: &ProcessInstanceCreation)
         .optional("version", value.version)
         .optional("processDefinitionKey", value.process_definition_key)
         .optional("processInstanceKey", value.process_instance_key)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .objects(
             "startInstructions",
             &value.start_instructions,
@@ -59,7 +59,7 @@ pub(super) fn result(object: &mut Object<'_>, value: &ProcessInstanceResult) {
         .optional("version", value.version)
         .optional("processDefinitionKey", value.process_definition_key)
         .optional("processInstanceKey", value.process_instance_key)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .given(&value.tags, &value.business_id)
         .tenant();
 }
@@ -92,7 +92,7 @@ pub(super) fn ad_hoc_instruction(object: &mut Object<'_>, value: &AdHocSubProces
             |object, one| {
                 object
                     .text("elementId", &one.element_id)
-                    .document("variables", &one.variables);
+                    .variables(&one.variables);
             },
         )
         .boolean("cancelRemainingInstances", value.cancel_remaining_instances)
@@ -107,7 +107,7 @@ pub(super) fn event(object: &mut Object<'_>, value: &ProcessEvent) {
     object
         .optional("scopeKey", value.scope_key)
         .text("targetElementId", &value.target_element_id)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .optional("processDefinitionKey", value.process_definition_key)
         .optional("processInstanceKey", value.process_instance_key)
         .tenant();

@@ -18,7 +18,7 @@ pub(super) fn user_task(object: &mut Object<'_>, value: &UserTask) {
         .texts("changedAttributes", &value.changed_attributes)
         .text("action", &value.action)
         .document("customHeaders", &value.custom_headers)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .optional("creationTimestamp", value.creation_timestamp)
         .number("priority", value.priority)
         .text("elementId", &value.element_id)
@@ -61,7 +61,7 @@ pub(super) fn result(object: &mut Object<'_>, value: &JobResult) {
             |object, element| {
                 object
                     .text("elementId", &element.element_id)
-                    .document("variables", &element.variables);
+                    .variables(&element.variables);
             },
         )
         .boolean(

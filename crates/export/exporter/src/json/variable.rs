@@ -6,8 +6,7 @@ use super::writer::Object;
 
 pub(super) fn variable(object: &mut Object<'_>, value: &Variable) {
     object
-        .text("name", &value.name)
-        .text("value", &value.value)
+        .variable(&value.name, &value.value)
         .optional("scopeKey", value.scope_key)
         .optional("processInstanceKey", value.process_instance_key)
         .optional("processDefinitionKey", value.process_definition_key)
@@ -21,6 +20,6 @@ pub(super) fn document(object: &mut Object<'_>, value: &VariableDocument) {
     object
         .optional("scopeKey", value.scope_key)
         .text("updateSemantics", semantics)
-        .document("variables", &value.variables)
+        .variables(&value.variables)
         .tenant();
 }

@@ -7,22 +7,32 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use skep_protocol::Tenant;
 
+use crate::hidden::{HIDDEN, HIDDEN_TEXT, Hidden};
+
 /// An object that is being written.
 pub(crate) struct Object<'a> {
     out: &'a mut Vec<u8>,
     is_empty: bool,
     /// The id of the tenant, which nested objects inherit.
     tenant: &'a str,
+    /// The variables to hide, which nested objects inherit too.
+    hidden: Option<&'a Hidden>,
 }
 
 impl<'a> Object<'a> {
     /// Appends a complete object to `out`.
-    pub fn write(out: &'a mut Vec<u8>, tenant: &'a str, fields: impl FnOnce(&mut Object<'_>)) {
+    pub fn write(
+        out: &'a mut Vec<u8>,
+        tenant: &'a str,
+        hidden: Option<&'a Hidden>,
+        fields: impl FnOnce(&mut Object<'_>),
+    ) {
         out.push(b'{');
         let mut object = Object {
             out,
             is_empty: true,
             tenant,
+            hidden,
         };
         fields(&mut object);
         object.out.push(b'}');
@@ -85,6 +95,47 @@ impl<'a> Object<'a> {
         self
     }
 
+    /// Writes a document of variables.
+    pub fn variables(&mut self, json: &str) -> &mut Self {
+        match self.hidden {
+            Some(hidden) => self.document("variables", &hidden.shown_all(json)),
+            None => self.document("variables", json),
+        }
+    }
+
+    /// Writes the name and the value of a variable.
+    pub fn variable(&mut self, name: &str, json: &str) -> &mut Self {
+        let is_hidden = self.hidden.is_some_and(|it| it.hides(name));
+        self.text("name", name)
+            .text("value", if is_hidden { HIDDEN } else { json })
+    }
+
+    /// Writes a correlation key. A record does not say from which variable that comes.
+    pub fn correlation_key(&mut self, key: &str) -> &mut Self {
+        let is_hidden = self.hidden.is_some() && !key.is_empty();
+        self.text("correlationKey", if is_hidden { HIDDEN_TEXT } else { key })
+    }
+
+    /// Writes an input or output of a decision, as a string that contains JSON. A record does not
+    /// say which variables that involves.
+    pub fn decision_value(&mut self, name: &'static str, json: &str) -> &mut Self {
+        match json {
+            "" => self.text(name, "null"),
+            _ if self.hidden.is_some() => self.text(name, HIDDEN),
+            json => self.text(name, json),
+        }
+    }
+
+    /// Writes a search filter, as a string that contains JSON.
+    pub fn filter(&mut self, name: &'static str, json: &str) -> &mut Self {
+        let Some(hidden) = self.hidden.filter(|_| !json.is_empty()) else {
+            return self.text(name, json);
+        };
+        let mut filter = serde_json::from_str(json).unwrap_or_default();
+        hidden.hide_in_filter(&mut filter);
+        self.text(name, &filter.to_string())
+    }
+
     /// Writes bytes in base64.
     #[inline(always)]
     pub fn bytes(&mut self, name: &'static str, value: &[u8]) -> &mut Self {
@@ -132,9 +183,9 @@ impl<'a> Object<'a> {
         values: impl IntoIterator<Item = T>,
         fields: impl Fn(&mut Object<'_>, T),
     ) -> &mut Self {
-        let tenant = self.tenant;
+        let (tenant, hidden) = (self.tenant, self.hidden);
         self.list(name, values, |out, value| {
-            Object::write(out, tenant, |object| fields(object, value));
+            Object::write(out, tenant, hidden, |object| fields(object, value));
         })
     }
 
@@ -144,8 +195,8 @@ impl<'a> Object<'a> {
         name: &'static str,
         fields: impl FnOnce(&mut Object<'_>),
     ) -> &mut Self {
-        let tenant = self.tenant;
-        Object::write(self.name(name), tenant, fields);
+        let (tenant, hidden) = (self.tenant, self.hidden);
+        Object::write(self.name(name), tenant, hidden, fields);
         self
     }
 
@@ -155,6 +206,7 @@ impl<'a> Object<'a> {
             out: self.out,
             is_empty: self.is_empty,
             tenant: tenant.id(),
+            hidden: self.hidden,
         };
         fields(&mut object);
         self.is_empty = object.is_empty;
@@ -245,7 +297,7 @@ mod tests {
 
     fn written(fields: impl FnOnce(&mut Object<'_>)) -> String {
         let mut out = Vec::new();
-        Object::write(&mut out, Tenant::DEFAULT_ID, fields);
+        Object::write(&mut out, Tenant::DEFAULT_ID, None, fields);
         String::from_utf8(out).unwrap()
     }
 

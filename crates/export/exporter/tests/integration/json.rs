@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 use skep_exporter::Exported;
+use skep_exporter::hidden::Hidden;
 use skep_protocol::values::{
     BpmnElementType, Job, ProcessInstance, ResourceDeletion, Signal, Variable,
 };
@@ -63,11 +64,16 @@ fn called(intent: Intent, value: RecordValue) -> Record {
 }
 
 fn line(record: &Record) -> String {
+    line_hiding(record, None)
+}
+
+fn line_hiding(record: &Record, hidden: Option<&Hidden>) -> String {
     let exported = Exported {
         partition: PartitionId(1),
         position: Position(12),
         timestamp: 1_795_527_404_123,
         record,
+        hidden,
     };
     let mut out = Vec::new();
     exported.put_json(
@@ -83,6 +89,38 @@ fn line(record: &Record) -> String {
 
 fn json(record: &Record) -> Value {
     serde_json::from_str(&line(record)).unwrap()
+}
+
+/// Counts the values of variables, correlation keys and decisions, each of which must be hidden.
+fn count_hidden(name: &str, value: &Value) -> usize {
+    let is_hidden = |value: &Value| {
+        assert!(
+            ["***", "\"***\""].map(Value::from).contains(value),
+            "{name}: {value}"
+        );
+        1
+    };
+    match (name, value) {
+        (_, Value::String(text)) if ["", "null"].contains(&text.as_str()) => 0,
+        ("variables", Value::Object(all)) => all.values().map(is_hidden).sum(),
+        (
+            "value" | "correlationKey" | "inputValue" | "outputValue" | "decisionOutput",
+            Value::String(_),
+        ) => is_hidden(value),
+        (_, Value::Object(all)) => all.iter().map(|(name, one)| count_hidden(name, one)).sum(),
+        (_, Value::Array(all)) => all.iter().map(|one| count_hidden("", one)).sum(),
+        _ => 0,
+    }
+}
+
+#[test]
+fn no_value_type_shows_a_hidden_variable() {
+    let hidden = Hidden::new(&["*".to_owned()]);
+    let counts = crate::samples::all().into_iter().map(|(intent, value)| {
+        let line = line_hiding(&record(intent, value), Some(&hidden));
+        count_hidden("", &serde_json::from_str(&line).unwrap())
+    });
+    assert!(counts.sum::<usize>() > 20);
 }
 
 #[test]

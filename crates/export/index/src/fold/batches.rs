@@ -19,7 +19,6 @@ use skep_query::{
 };
 
 use super::choices::choice;
-use super::hidden::{HIDDEN, Hidden};
 use super::{Fold, Result, audit, set_or_clear};
 use crate::limits::SHOWN_REQUEST_BYTES;
 
@@ -59,7 +58,7 @@ pub(super) fn created(fold: &mut Fold, value: &BatchOperationCreation) -> Result
     }
     let search: Value = serde_json::from_str(&value.entity_filter).unwrap_or_default();
     let mut filter = search["filter"].clone();
-    hide_values(&mut filter, &fold.known.hidden);
+    fold.known.hidden.hide_in_filter(&mut filter);
     for (column, json) in [(Column::Filter, filter), (Column::Plan, plan(value))] {
         let text = json.to_string();
         if json.is_object() && text.len() <= SHOWN_REQUEST_BYTES {
@@ -67,19 +66,6 @@ pub(super) fn created(fold: &mut Fold, value: &BatchOperationCreation) -> Result
         }
     }
     Ok(())
-}
-
-/// Removes the values that a filter compares with hidden variables.
-fn hide_values(filter: &mut Value, hidden: &Hidden) {
-    let name = filter["name"].as_str().or(filter["path"].as_str());
-    if name.is_some_and(|name| hidden.hides_any_in(name)) {
-        filter["value"] = HIDDEN.into();
-    }
-    match filter {
-        Value::Array(all) => all.iter_mut().for_each(|one| hide_values(one, hidden)),
-        Value::Object(all) => all.values_mut().for_each(|one| hide_values(one, hidden)),
-        _ => {}
-    }
 }
 
 /// The instructions of a migration or modification, as in the request.

@@ -6,9 +6,9 @@ use skep_protocol::{Key, PartitionId};
 use skep_query::{DecisionInstanceColumn as Column, DecisionRequirementsColumn, Entity, enums};
 
 use super::choices::choice;
-use super::hidden::HIDDEN;
 use super::model::mentions;
 use super::{Fold, Result, set_or_clear};
+use skep_exporter::hidden::HIDDEN;
 
 const EVALUATED: i64 = choice(enums::DECISION_INSTANCE_STATE, "EVALUATED");
 const FAILED: i64 = choice(enums::DECISION_INSTANCE_STATE, "FAILED");

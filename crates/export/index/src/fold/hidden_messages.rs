@@ -7,8 +7,8 @@ use rustc_hash::FxHashSet;
 use skep_protocol::values::Message;
 use skep_query::{Entity, ProcessDefinitionColumn};
 
-use super::hidden::HIDDEN_TEXT;
 use super::{Fold, Result, model};
+use skep_exporter::hidden::HIDDEN_TEXT;
 
 /// The message names of all models, by whether their correlation key is hidden.
 #[derive(Debug, Default)]

@@ -18,7 +18,6 @@ mod cluster_variables;
 mod decisions;
 mod definitions;
 mod deletions;
-mod hidden;
 mod hidden_messages;
 mod incidents;
 mod instances;
@@ -51,9 +50,9 @@ use skep_query::{
 
 use crate::{IndexError, Row, Rows};
 use definitions::{Definition, Definitions};
-use hidden::Hidden;
 use hidden_messages::HiddenMessages;
 pub use incidents::{add_causes, without_cause};
+use skep_exporter::hidden::Hidden;
 
 type Result<T> = std::result::Result<T, IndexError>;
 

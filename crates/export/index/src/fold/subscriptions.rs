@@ -10,9 +10,9 @@ use skep_query::{
 };
 
 use super::choices::choice;
-use super::hidden::HIDDEN_TEXT;
 use super::waits::{self, Kind, Wait};
 use super::{Fold, Result, set_or_clear};
+use skep_exporter::hidden::HIDDEN_TEXT;
 
 const CREATED: i64 = choice(enums::MESSAGE_SUBSCRIPTION_STATE, "CREATED");
 const CORRELATED: i64 = choice(enums::MESSAGE_SUBSCRIPTION_STATE, "CORRELATED");

@@ -3,8 +3,8 @@
 use skep_protocol::{VariableIntent as Intent, values};
 use skep_query::{Entity, VariableColumn as Column, VariableValueColumn as Former};
 
-use super::hidden::HIDDEN;
 use super::{Fold, Result};
+use skep_exporter::hidden::HIDDEN;
 
 /// Folds an event of a variable.
 pub(super) fn event(fold: &mut Fold, intent: Intent, value: &values::Variable) -> Result<()> {

@@ -25,6 +25,7 @@ fn follow(writer: &mut IndexWriter, harness: &Harness, records: Range<usize>) {
                     position,
                     timestamp: harness.time,
                     record,
+                    hidden: None,
                 })
                 .unwrap();
         }

@@ -81,6 +81,7 @@ impl World {
                 position: Position(self.folded as i64),
                 timestamp: self.harness.time,
                 record,
+                hidden: None,
             };
             self.folder.apply(&mut self.rows, &exported).unwrap();
             if let Some((rows, folder)) = &mut self.anew {
@@ -100,6 +101,7 @@ impl World {
                     position: Position(self.folded as i64),
                     timestamp: self.harness.time,
                     record,
+                    hidden: None,
                 };
                 folder.seed(&mut rows, &exported).unwrap();
             }

@@ -81,6 +81,7 @@ impl Log {
                 position: Position(position),
                 timestamp: self.time(position),
                 record: &record,
+                hidden: None,
             };
             self.exporter.export(&exported).unwrap();
         }

@@ -108,6 +108,7 @@ fn export(exporter: &mut SearchExporter, first: i64, records: &[Record]) -> Resu
                     position,
                     timestamp: TIME,
                     record,
+                    hidden: None,
                 })
                 .unwrap();
         }

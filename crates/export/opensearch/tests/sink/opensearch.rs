@@ -111,6 +111,7 @@ fn strict_indices_of_zeebe_are_continued(indices: &Indices) {
         position: Position(1),
         timestamp: TIME - 1,
         record: &variable("a", "1"),
+        hidden: None,
     }
     .put_json(&mut json, "8.10.0", ORIGINAL);
     let mut old: serde_json::Map<String, Value> = serde_json::from_slice(&json).unwrap();

@@ -106,6 +106,7 @@ fn run(exporter: &mut PushExporter, sizes: &[usize]) -> Result<(), ExportError> 
             position: Position(position),
             timestamp: 5,
             record: &record,
+            hidden: None,
         })?;
     }
     exporter.flush().map(drop)

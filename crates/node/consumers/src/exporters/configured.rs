@@ -34,6 +34,7 @@ pub const RESTARTED: &str = "SKEP_RESTARTED";
 pub(super) struct Configured {
     pub id: String,
     sink: Sink,
+    hidden_variables: Vec<String>,
 }
 
 enum Sink {
@@ -81,11 +82,8 @@ impl Configured {
                 }
                 ExporterKind::Postgres(_) => Sink::Rows,
             };
-            let hides = config.index.as_ref().is_some_and(|index| !index.hidden_variables.is_empty());
-            if hides && !matches!(sink, Sink::Rows | Sink::Traces(_)) {
-                tracing::warn!(exporter = id, "hiddenVariables does not apply to this exporter: its records contain the values of those variables");
-            }
-            Ok(Configured { id, sink })
+            let hidden_variables = exporter.hidden_variables.clone();
+            Ok(Configured { id, sink, hidden_variables })
         });
         each.collect()
     }
@@ -112,7 +110,7 @@ impl Configured {
         source: Source,
         timeline: Arc<Mutex<TimelineName>>,
     ) -> Option<Result<Worker, ExportError>> {
-        Some(match &self.sink {
+        let worker = match &self.sink {
             Sink::File { config, filter, .. } => {
                 let exporter = FileExporter::new(FileOptions {
                     directory: config
@@ -160,7 +158,8 @@ impl Configured {
                 )
             }
             Sink::Rows => return None,
-        })
+        };
+        Some(worker.map(|worker| worker.hiding(&self.hidden_variables)))
     }
 }
 

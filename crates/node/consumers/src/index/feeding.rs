@@ -471,6 +471,7 @@ impl Indexer {
                     position,
                     timestamp,
                     record,
+                    hidden: None,
                 };
                 let seeded = self.writer.seed(&exported);
                 seeded.map_err(|error| failed(&error))?;

@@ -59,6 +59,7 @@ impl Indexed {
                     position,
                     timestamp: header.time,
                     record,
+                    hidden: None,
                 };
                 let applied = self.folder.apply(&mut self.rows, &exported);
                 applied.map_err(|error| failed(&error))?;
@@ -94,6 +95,7 @@ fn rows_of(partition: PartitionId, state: &dyn Read) -> Check<(Rows, Folder)> {
                 position: Position::NONE,
                 timestamp: 0,
                 record,
+                hidden: None,
             };
             let seeded = folder.seed(&mut rows, &exported);
             seeded.map_err(|error| failed(&error))?;

@@ -73,6 +73,7 @@ fn rows_of(partition: PartitionId, state: &dyn Read) -> Rows {
                 position: Position::NONE,
                 timestamp: 0,
                 record,
+                hidden: None,
             };
             folder.seed(&mut rows, &exported).unwrap();
         }
