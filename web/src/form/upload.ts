@@ -1,5 +1,6 @@
 // Uploads the files that were chosen in a form.
 
+import { selectedTenant } from "../access/tenant.ts";
 import { call } from "../api/client.ts";
 import type { DocumentReference } from "./documents.ts";
 import { mapStrings, type Variables } from "./values.ts";
@@ -30,8 +31,10 @@ async function upload(file: File): Promise<DocumentReference> {
   // Browsers percent-encode quotes in the file name of a part.
   body.append("metadata", JSON.stringify({ fileName: file.name }));
   body.append("file", file);
+  const tenantId = selectedTenant();
+  const query = tenantId ? `?${new URLSearchParams({ tenantId })}` : "";
   try {
-    return await call("POST", "/documents", { body, isOneOfMany: true });
+    return await call("POST", `/documents${query}`, { body, isOneOfMany: true });
   } catch (cause) {
     throw new Error(
       `${file.name} could not be uploaded, so the form was not submitted. ${(cause as Error).message}`,

@@ -20,7 +20,7 @@ use futures::{StreamExt, stream};
 use skep_dispatch::Brokers;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::StoredDocument;
-use skep_protocol::{Actor, DocumentIntent, Feature, RejectionType};
+use skep_protocol::{Actor, DocumentIntent, Feature, RejectionType, Tenant};
 use tokio::time::{Instant, sleep};
 use tracing::warn;
 
@@ -66,6 +66,14 @@ pub struct Download {
     pub size: u64,
     /// The content. If it is incomplete or damaged, the stream fails before its last bytes.
     pub content: BoxStream<'static, Result<Bytes, StoreError>>,
+}
+
+/// Every default role includes `<default>`, so it counts only if there is no other tenant.
+fn owners(tenants: &[String]) -> impl Iterator<Item = &String> {
+    let is_only = tenants.len() == 1;
+    tenants
+        .iter()
+        .filter(move |it| is_only || *it != Tenant::DEFAULT_ID)
 }
 
 impl Upload {
@@ -118,6 +126,18 @@ impl Documents {
         documents
     }
 
+    /// The same in the one tenant that gets the client's uploads.
+    pub fn for_upload(mut self) -> Result<Documents, StoreError> {
+        if let Some(tenants) = &mut self.replicated.tenants {
+            *tenants = match owners(tenants).collect::<Vec<_>>()[..] {
+                [] => return Err(StoreError::NoTenant),
+                [one] => Arc::from([one.clone()]),
+                _ => return Err(StoreError::SeveralTenants),
+            };
+        }
+        Ok(self)
+    }
+
     /// Whether documents are replicated. If not, an upload is held in memory.
     pub async fn are_replicated(&self) -> Result<bool, StoreError> {
         Ok(self.directory_in_use().await?.is_none())
@@ -164,9 +184,6 @@ impl Documents {
 
     /// Begins an upload for the document with this id.
     pub async fn begin(&self, id: &str) -> Result<Upload, StoreError> {
-        if matches!(self.replicated.tenants.as_deref(), Some([])) {
-            return Err(StoreError::NoTenant);
-        }
         let mut limit = (self.max_size, "documents.maxSize");
         let target = match self.directory_in_use().await? {
             Some(directory) => {
@@ -226,7 +243,7 @@ impl Documents {
             return Err(StoreError::HashRequired);
         }
         self.unowned_warning.call_once(|| {
-            warn!("documents that were stored below feature level 4 have no tenant, and every tenant can access them by id; set documents.requireHashWithoutTenant=true to require their contentHash");
+            warn!("documents that were stored below feature level 4 have no tenant, and every tenant can access them by id; remove documents.requireHashWithoutTenant=false to require their contentHash");
         });
         Ok(())
     }
@@ -276,7 +293,7 @@ impl Documents {
 
     async fn find(&self, id: &str, hash: &str) -> Result<StoredDocument, StoreError> {
         let file = self.import(id).await;
-        match (self.replicated.find(id, hash).await, file) {
+        let document = match (self.replicated.find(id, hash).await, file) {
             // An unreadable file matters only if the partition lacks the document.
             (Err(_), Err(error)) => Err(error),
             // The id is ambiguous; this gateway keeps serving the document that it had.
@@ -284,13 +301,22 @@ impl Documents {
                 self.replicated.find(id, &head.content_hash).await
             }
             (found, _) => found,
+        }?;
+        // Earlier releases gave a document all tenants of its uploader.
+        let is_foreign = |callers: &[String]| {
+            document.tenant_ids.len() > 1
+                && !owners(&document.tenant_ids).any(|it| callers.contains(it))
+        };
+        match self.replicated.tenants.as_deref().is_some_and(is_foreign) {
+            true => Err(StoreError::NotFound(id.to_owned())),
+            false => Ok(document),
         }
     }
 
     /// Deletes the documents with this id. The hash counts only for a document without a tenant.
     pub async fn delete(&self, id: &str, hash: Option<&str>) -> Result<(), StoreError> {
         let is_replicated = self.are_replicated().await?;
-        if is_replicated && self.unowned_need_hash && self.replicated.tenants.is_some() {
+        if is_replicated && self.replicated.tenants.is_some() {
             let hash = hash.unwrap_or_default();
             let document = self.find(id, hash).await?;
             if hash.is_empty() {

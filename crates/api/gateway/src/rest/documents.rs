@@ -73,7 +73,7 @@ impl From<StoreError> for Problem {
         let (status, title) = match error {
             StoreError::Cluster(failure) => return failure.into(),
             StoreError::NoDirectory | StoreError::NoTenant => return Problem::forbidden(detail),
-            StoreError::OtherHash(_) | StoreError::HashRequired => {
+            StoreError::OtherHash(_) | StoreError::HashRequired | StoreError::SeveralTenants => {
                 return Problem::invalid_argument(detail);
             }
             StoreError::TooLarge { .. } => {
@@ -116,7 +116,7 @@ fn destination(asked: &Asked) -> Result<Documents, Problem> {
         feature_gate::require(level, Feature::TenantDocuments.level(), feature)
             .map_err(Failure::from)?;
     }
-    documents(asked)
+    Ok(documents(asked)?.for_upload()?)
 }
 
 fn check_store(store_id: Option<String>) -> Result<(), Problem> {

@@ -45,9 +45,14 @@ pub enum StoreError {
     HashRequired,
     /// A new document would have no owner.
     #[error(
-        "A document belongs to the tenants of its uploader, but the caller has none. Assign it to a tenant"
+        "A document belongs to a tenant of its uploader, but the caller has none. Assign it to a tenant"
     )]
     NoTenant,
+    /// The uploader has several tenants, and has named none.
+    #[error(
+        "A document belongs to one tenant, but the caller has several. Select one with the query parameter tenantId"
+    )]
+    SeveralTenants,
     /// The content exceeds the size limit.
     #[error("Expected a document of at most {limit} bytes ({setting})")]
     TooLarge {

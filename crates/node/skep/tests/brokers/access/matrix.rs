@@ -124,7 +124,9 @@ impl Row {
             ) || matches!(permission, P::ReadJobMetric | P::ReadUsageMetric)
         };
         let is_named = self.request.as_ref().is_some_and(|it| it.contains("north"));
-        (is_named || self.permissions().any(by_type)) && self.option("shared").is_none()
+        let is_document = self.name.ends_with("/{documentId}");
+        (is_named || is_document || self.permissions().any(by_type))
+            && self.option("shared").is_none()
     }
 
     fn expected(&self, user: &str) -> Expected {
@@ -338,6 +340,8 @@ fn every_route_and_call_follows_its_rule() {
     create_users(api);
     let mut objects = Objects::deploy(api);
     create_history(&mut objects);
+    place.set("SKEP_MANAGEMENT_USERNAME", "admin");
+    place.set("SKEP_MANAGEMENT_PASSWORD", super::PASSWORD);
     place.insist(&["backup", "wait", &objects.get("backupId")]);
 
     let calls = CALLS.iter().map(|&(name, rule)| Row {
