@@ -23,17 +23,21 @@ zeebe:
       zone:
       # Name of the cluster, the same on all brokers. Backups contain it. Clusters that share a bucket need different base paths.
       clusterName: zeebe-cluster
+      # Secret of at least 16 characters by which brokers and gateways prove their membership; during a rotation two, separated by a comma. With sign-in, a cluster needs it or mTLS. docs/guides/security.md explains it.
+      secret:
+      # Whether nodes without a secret may connect: while the secret is introduced, or if a firewall protects the internal port.
+      trustNetwork: false
       # Internal addresses (host:port) of some brokers, separated by commas; the others are found through them. The list may be the same on all brokers. Required from two brokers on.
       initialContactPoints:
     network:
-      # Address that the gateway listens on, unless the gateway has its own.
-      host: 0.0.0.0
+      # Address that the gateway and the internal port listen on, unless they have their own. If not given, all addresses if the port requires credentials, otherwise 127.0.0.1.
+      host:
       # Address of this broker as Topology shows it to clients.
       advertisedHost: 127.0.0.1
       internalApi:
         # Address on which a broker of a cluster listens for other nodes; zeebe.broker.network.host if not given. docs/guides/cluster.md explains it.
         host:
-        # Port on which a broker of a cluster listens for other nodes. Let only nodes of the cluster reach it, or protect it with certificates.
+        # Port on which a broker of a cluster listens for other nodes. Protect it with zeebe.broker.cluster.secret or certificates.
         port: 26502
         # Address at which other nodes reach this broker; zeebe.broker.network.advertisedHost if not given.
         advertisedHost:
@@ -269,7 +273,7 @@ zeebe:
         maximumSize:
         # Processes whose ended instances are kept for another time, such as order=7d,order:withoutIncident=1h,*:withoutIncident=1d.
         rules:
-      # Patterns for names of variables whose values never reach the index, such as password,*Token.
+      # Patterns for names of variables whose values reach neither the index nor exporters, such as password,*Token.
       hiddenVariables:
       # Whether backups have the index. Without it, searches after a restore find nothing that had ended before.
       backup: true
@@ -279,7 +283,7 @@ zeebe:
       # Document directory of an earlier release, which is imported once all brokers are upgraded. If not given, documents below the data directory of a single broker.
       directory:
       # With tenant checks: whether documents that were stored below feature level 4, and so have no tenant, can be read and deleted only with their contentHash.
-      requireHashWithoutTenant: false
+      requireHashWithoutTenant: true
       # Largest document that clients may upload, from 1KB to 16GB.
       maxSize: 100MB
     # Run or restore as a drill: the backup store is only read, exporters and standby settings are off, and only other drill brokers are joined. The data directory is marked as a drill's.
@@ -332,8 +336,8 @@ zeebe:
     controlled: false
   gateway:
     network:
-      # Standalone gateway (skep gateway; docs/guides/cluster.md): address on which it listens.
-      host: 0.0.0.0
+      # Standalone gateway (skep gateway; docs/guides/cluster.md): address on which it listens. If not given, all addresses if the port requires credentials, otherwise 127.0.0.1.
+      host:
       # Standalone gateway: its port (gRPC).
       port: 26500
       # Largest message taken from and sent to clients.
@@ -342,7 +346,7 @@ zeebe:
       # Document directory of an earlier release, which is imported once all brokers are upgraded.
       directory:
       # With tenant checks: whether documents that were stored below feature level 4, and so have no tenant, can be read and deleted only with their contentHash.
-      requireHashWithoutTenant: false
+      requireHashWithoutTenant: true
       # Largest document that clients may upload, from 1KB to 16GB.
       maxSize: 100MB
     cluster:
@@ -350,6 +354,10 @@ zeebe:
       initialContactPoints: 127.0.0.1:26502
       # Name of the cluster, as its brokers have it.
       clusterName: zeebe-cluster
+      # The brokers' secret; zeebe.broker.cluster.secret if not given.
+      secret:
+      # Whether brokers without a secret are accepted; zeebe.broker.cluster.trustNetwork if not given.
+      trustNetwork: false
       security:
         # Whether the nodes of the cluster use TLS with each other. The gateway then needs a certificate and a key as well. docs/guides/security.md explains it.
         enabled: false
@@ -431,10 +439,10 @@ management:
   server:
     # Port of the management API (HTTP).
     port: 9600
-    # Address that the management API listens on.
-    address: 0.0.0.0
+    # Address that the management API listens on. If not given, all addresses if the port requires credentials, otherwise 127.0.0.1.
+    address:
     authentication:
-      # BASIC makes the management API require credentials, except for health probes and metrics. PERMISSIONS requires them only for changes, from users and clients of the cluster. A new cluster with authorizations does so unless NONE is set explicitly. Set it on every broker and gateway.
+      # With sign-in, the management API requires the credentials of a user or client, except for health probes and metrics, unless NONE is set explicitly, outside the distributed file. PERMISSIONS requires them only for changes. BASIC requires those of an operator, also without sign-in. Set it on every broker and gateway.
       mode: NONE
       basic:
         # BASIC: the operators with their passwords, such as admin:secret,cron:other.
@@ -453,9 +461,9 @@ management:
 server:
   # Port of the REST API. If it is given and management.server.port is not, the management API is served there as well, as in Zeebe 8.1, unless authentication is on.
   port: 8080
-  # Address that the REST API listens on.
-  address: 0.0.0.0
-  # Host names that the REST API and the management API accept besides localhost and IP addresses, such as skep.example.com or *.example.com; * for all. If not given, only loopback listeners without TLS check the Host header.
+  # Address that the REST API listens on. If not given, all addresses if the port requires credentials, otherwise 127.0.0.1.
+  address:
+  # Host names that the REST API and the management API accept besides localhost and IP addresses, such as skep.example.com or *.example.com; * for all. If not given, the Host header is checked only on loopback connections without TLS.
   allowedHosts:
   # Addresses or networks of reverse proxies, such as 10.1.0.0/16, for the gRPC, REST and management APIs. Failed logins are counted by their X-Forwarded-For header, and their new connections are not rate-limited.
   trustedProxies:

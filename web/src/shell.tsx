@@ -6,7 +6,6 @@ import { setReadOnly } from "./access/rights.ts";
 import { isPerTenant, mayOpen } from "./access/views.ts";
 import { call } from "./api/client.ts";
 import { leaderlessPartitions } from "./api/leaders.ts";
-import { features } from "./api/me.ts";
 import { useFreshness, useLoaded } from "./live.ts";
 import { isCurrent, offeredMenu, tabsAt } from "./menu.ts";
 import { go, usePlace } from "./router.ts";
@@ -108,7 +107,6 @@ export function Shell({ children, roleChanged }: Properties) {
         </header>
         <main id="main" tabIndex={-1}>
           {site && <SiteBanner site={site} isOutdated={!!siteError} />}
-          {!isSigningIn && features().managementPortOpen && <OpenPortNotice />}
           <IncompleteBanner />
           {leaderless.length > 0 && (
             <p class="notice" role="alert">
@@ -183,18 +181,6 @@ function Live({ lacksLeader, isStandby }: { lacksLeader: boolean; isStandby: boo
     <span class="live" data-state={lacksLeader ? "off" : state} role="status">
       {text}
     </span>
-  );
-}
-
-function OpenPortNotice() {
-  return (
-    <section class="notice" aria-label="Open management port">
-      <p>
-        <strong>The management port is open.</strong> It accepts changes, such as the deletion of
-        backups, without credentials. Set <code>management.server.authentication.mode</code> to{" "}
-        <code>PERMISSIONS</code> or <code>BASIC</code>, or to <code>NONE</code> to keep it open.
-      </p>
-    </section>
   );
 }
 

@@ -18,8 +18,6 @@ interface Me {
 /** What the cluster manages and can grant. */
 interface Features {
   canChangePassword: boolean;
-  /** Whether an upgraded cluster still accepts management changes without credentials. */
-  managementPortOpen: boolean;
   managesUsers: boolean;
   managesGroups: boolean;
   tenantsApiEnabled: boolean;
@@ -48,10 +46,9 @@ async function refresh(signal: AbortSignal): Promise<void> {
     tenants: granted.multiTenancyEnabled ? me.tenants.map(({ tenantId }) => tenantId) : null,
     grants: granted.authorizationsEnabled ? granted.permissions : null,
   };
-  const isPortUnchanged = known.managementPortOpen === granted.managementPortOpen;
   known = { ...granted, canLogout: me.canLogout };
   if (rightsVersion() > 0) {
-    if (isPortUnchanged && JSON.stringify(next) === JSON.stringify(rights())) return;
+    if (JSON.stringify(next) === JSON.stringify(rights())) return;
     // Somebody else has signed in, in another tab. Nothing on this page is theirs.
     if (next.username !== rights().username) return location.reload();
   }

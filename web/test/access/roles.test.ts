@@ -451,23 +451,6 @@ test("account: signing out opens the provider's logout page", () =>
     await button(page, "Change password").waitFor();
   }));
 
-test("an open management port is shown until it is closed", () =>
-  as("root", "/", async (page) => {
-    const json = {
-      ...(await api<object>("GET", "/authentication/me/permissions")),
-      managementPortOpen: true,
-    };
-    await page.route("**/me/permissions", (route) => route.fulfill({ json }));
-    const notice = page.getByRole("region", { name: "Open management port" });
-    await notice.waitFor();
-    await isAccessible(page);
-    await page.setViewportSize({ width: 390, height: 844 });
-    await fitsScreen(page);
-    await picture(page, "open-port");
-    json.managementPortOpen = false;
-    await notice.waitFor({ state: "detached" });
-  }));
-
 test("a page with incomplete history says so", () =>
   as("root", "/instances", async (page) => {
     const headers = { "Skep-History-Incomplete": "true" };

@@ -1,13 +1,16 @@
 //! Recognises requests that a page of another site makes through a user's browser: cross-site
 //! request forgery (CSRF) and DNS rebinding.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use http::uri::Authority;
 use http::{HeaderMap, header};
 
 /// Suffixes under which no name can be registered in the public DNS.
-const PRIVATE_SUFFIXES: [&str; 4] = [".internal", ".local", ".localdomain", ".home.arpa"];
+const PRIVATE_SUFFIXES: [&str; 5] = [".internal", ".local", ".localdomain", ".home.arpa", ".svc"];
+
+/// The source from which Istio's sidecar forwards the requests of other hosts.
+const SIDECAR: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 6);
 
 fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     Some(headers.get(name)?.to_str().unwrap_or_default())
@@ -40,6 +43,12 @@ pub struct AllowedHosts {
 }
 
 impl AllowedHosts {
+    /// Whether requests from an address are checked: without any names, only those over loopback.
+    pub fn apply_to(&self, from: IpAddr) -> bool {
+        let from = from.to_canonical();
+        !self.names.is_empty() || from.is_loopback() && from != SIDECAR
+    }
+
     /// Whether the `Host` header of a request is acceptable.
     pub fn admit(&self, headers: &HeaderMap) -> bool {
         // Browsers always send the header.

@@ -100,7 +100,7 @@ impl Default for GatewayConfig {
             mcp: None,
             documents: None,
             max_document_size: 100 << 20,
-            unowned_documents_need_hash: false,
+            unowned_documents_need_hash: true,
             secrets: SecretStore::None,
             calls: Arc::default(),
             capacity: skep_dispatch::Capacity::new(Default::default()),

@@ -43,8 +43,7 @@ pub enum Endpoint {
 }
 
 impl Endpoint {
-    /// Whether released versions offer its operations to clients of the REST API. Settings that
-    /// those versions applied to the management port alone must not lock such clients out.
+    /// Whether the REST API offers it to clients even if the management port does not include it.
     pub const fn is_for_clients(self) -> bool {
         matches!(self, Endpoint::Backups | Endpoint::Clock)
     }

@@ -54,6 +54,7 @@ impl Rule {
         Required {
             resource_type,
             permission,
+            is_diagnostic: method.is_safe() && !matches!(self, Rule::Standby),
             from,
         }
     }
@@ -66,6 +67,8 @@ pub struct Required {
     pub resource_type: ResourceType,
     /// The permission.
     pub permission: Permission,
+    /// Whether the request only reads the status, which must be possible during an outage too.
+    pub is_diagnostic: bool,
     /// The sender's address.
     pub from: SocketAddr,
 }
@@ -80,10 +83,21 @@ pub trait Callers: Send + Sync + 'static {
     ) -> BoxFuture<'a, Result<(), (u16, String)>>;
 }
 
+/// The requests that need the credentials of a client, and with authorizations its permission.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Coverage {
+    /// None.
+    Nothing,
+    /// All that do more than read the status.
+    Changes,
+    /// All but probes and metrics.
+    Everything,
+}
+
 /// What the cluster's recorded protection requires of this node's management port.
 pub trait Policy: Send + Sync + 'static {
-    /// Whether changes need permissions. An error is the reason why the node must serve nothing.
-    fn requires_permissions(&self) -> BoxFuture<'_, Result<bool, String>>;
+    /// Which requests need credentials. An error is the reason why the node must serve nothing.
+    fn coverage(&self) -> BoxFuture<'_, Result<Coverage, String>>;
 
     /// Whether the node has a gateway, without which it cannot check permissions.
     fn has_gateway(&self) -> bool;
@@ -93,23 +107,22 @@ pub trait Policy: Send + Sync + 'static {
 #[derive(Clone)]
 pub(crate) struct Anonymous {
     pub policy: Arc<dyn Policy>,
-    /// Applies if the policy requires permissions.
-    pub required: Option<Required>,
+    /// Applies if the policy covers the request.
+    pub required: Required,
 }
 
-const NO_GATEWAY: &str = "This request needs a permission, which a broker without a gateway cannot check. Send it to a standalone gateway, or set management.server.authentication.mode to BASIC, or to NONE for an open port";
+const NO_GATEWAY: &str = "This request needs credentials, which a broker without a gateway cannot check. Send it to a standalone gateway, or set management.server.authentication.mode to BASIC, or to NONE for an open port";
 
 async fn check(callers: &LateCallers, head: &Parts) -> Result<(), (u16, String)> {
     let mut required = head.extensions.get::<Required>().copied();
     if let Some(anonymous) = head.extensions.get::<Anonymous>() {
         let policy = &anonymous.policy;
-        if policy
-            .requires_permissions()
-            .await
-            .map_err(|reason| (503, reason))?
-        {
-            required = required.or(anonymous.required);
-        }
+        let is_covered = match policy.coverage().await.map_err(|reason| (503, reason))? {
+            Coverage::Nothing => false,
+            Coverage::Changes => !anonymous.required.is_diagnostic,
+            Coverage::Everything => true,
+        };
+        required = required.or(is_covered.then_some(anonymous.required));
         if required.is_some() && !policy.has_gateway() {
             return Err((403, NO_GATEWAY.to_owned()));
         }
@@ -158,11 +171,9 @@ mod tests {
     use crate::endpoints::ROUTES;
     use crate::{Api, Exposure, Protection};
 
-    struct NewBroker;
-
-    impl Policy for NewBroker {
-        fn requires_permissions(&self) -> BoxFuture<'_, Result<bool, String>> {
-            Box::pin(async { Ok(true) })
+    impl Policy for Coverage {
+        fn coverage(&self) -> BoxFuture<'_, Result<Coverage, String>> {
+            Box::pin(async { Ok(*self) })
         }
 
         fn has_gateway(&self) -> bool {
@@ -184,7 +195,7 @@ mod tests {
             operators: has_operators.then(|| Arc::new(Authenticator::basic(&[operator]))),
             has_authorizations,
             has_mtls: false,
-            policy: Arc::new(NewBroker),
+            policy: Arc::new(Coverage::Everything),
             exposure: Exposure::of(|_| true),
             read_only: Vec::new(),
             introduction: Arc::new(|_| None),
@@ -234,14 +245,17 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn new_cluster_admits_no_change_without_a_permission() {
+    async fn sign_in_covers_every_route() {
         for path in ROUTES
             .iter()
             .map(|route| route.path)
             .chain(["/actuator/loggers/ROOT"])
         {
             for method in ["GET", "POST", "PUT", "PATCH", "DELETE"] {
-                let (_, head) = guard(false, false, method, path);
+                let (_, mut head) = guard(false, false, method, path);
+                assert!(check(&LateCallers::default(), &head).await.is_err());
+                let anonymous = head.extensions.get_mut::<Anonymous>().unwrap();
+                anonymous.policy = Arc::new(Coverage::Changes);
                 let is_open = method == "GET" && !is_always_checked(path);
                 let checked = check(&LateCallers::default(), &head).await;
                 assert_eq!(checked.is_ok(), is_open, "{method} {path}");

@@ -18,22 +18,29 @@ impl PermissionCheck {
         Admission::of(config, config.directory.as_ref()?).map(PermissionCheck)
     }
 
-    /// Requires credentials with a permission on `*`. An error is a status with its reason.
+    /// Requires credentials with a permission on `*`. During an outage, the last known rights
+    /// suffice if the request `is_diagnostic`. An error is a status with its reason.
     pub async fn require(
         &self,
         headers: &HeaderMap,
         client: Client,
-        on: ResourceType,
-        permission: Permission,
+        (on, permission): (ResourceType, Permission),
+        is_diagnostic: bool,
     ) -> Result<(), (u16, String)> {
-        let caller = self
-            .0
-            .admit(headers, &client.0, Rule::All(on, permission))
-            .await;
-        let checked = caller.and_then(|caller| caller.require(on, permission, IdSet::WILDCARD));
-        checked.map_err(|failure| {
-            let (status, _, detail) = Problem::from(failure).parts();
-            (status, detail)
-        })
+        let check = async |rule| {
+            let caller = self.0.admit(headers, &client.0, rule).await;
+            let checked = caller.and_then(|caller| caller.require(on, permission, IdSet::WILDCARD));
+            checked.map_err(|failure| {
+                let (status, _, detail) = Problem::from(failure).parts();
+                (status, detail)
+            })
+        };
+        match check(Rule::All(on, permission)).await {
+            // A refusal by outdated rights would look final.
+            Err(outage @ (503, _)) if is_diagnostic => {
+                check(Rule::Diagnostic).await.or(Err(outage))
+            }
+            checked => checked,
+        }
     }
 }

@@ -3,12 +3,13 @@
 use skep_protocol::values::check;
 
 use crate::authentication::{
-    AUTHORIZATIONS, MANAGEMENT_MODE, METHOD, TENANT_CHECKS, broker_checks, is_explicitly_open,
-    management_mode,
+    AUTHORIZATIONS, MANAGEMENT_MODE, METHOD, TENANT_CHECKS, broker_checks, has_sign_in,
+    is_explicitly_open, management_mode,
 };
 use crate::names::with_variable;
 use crate::{
-    ConfigError, GatewayListenConfig, ManagementConfig, ManagementMode, Source, TlsConfig,
+    ConfigError, GatewayListenConfig, ManagementConfig, ManagementMode, MembershipConfig, Source,
+    TlsConfig,
 };
 
 /// Each check with its key, and the values that enable and disable it.
@@ -33,6 +34,10 @@ pub struct ChecksConfig {
     pub disabled: u8,
     /// Whether the node has a gateway.
     pub serves_clients: bool,
+    /// Whether its settings ask for sign-in, even if it has no gateway.
+    pub has_sign_in: bool,
+    /// Whether it has a cluster secret that its peers do not need.
+    pub is_secret_optional: bool,
     /// The operator's choice for the management API.
     pub management: Option<ManagementMode>,
 }
@@ -44,6 +49,7 @@ impl ChecksConfig {
         below: &str,
         clients: Option<&GatewayListenConfig>,
         management: &ManagementConfig,
+        membership: Option<&MembershipConfig>,
     ) -> Result<ChecksConfig, ConfigError> {
         let checks = clients.map_or_else(|| broker_checks(source), |it| Ok(it.security.checks))?;
         let mode = management_mode(source)?;
@@ -75,6 +81,8 @@ impl ChecksConfig {
             enabled,
             disabled: chosen & !enabled,
             serves_clients: clients.is_some(),
+            has_sign_in: has_sign_in(source, below),
+            is_secret_optional: membership.is_some_and(MembershipConfig::is_secret_optional),
             management: mode,
         })
     }

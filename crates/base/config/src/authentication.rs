@@ -31,7 +31,7 @@ enum Mode {
 /// Who may use the management API.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ManagementMode {
-    /// Everybody, as in Camunda.
+    /// Everybody, as in Camunda. Without any mode, clients' sign-in applies.
     None,
     /// Everybody may read; changes need permissions.
     Permissions,
@@ -130,6 +130,11 @@ pub(crate) fn is_explicitly_open(source: &Source, below: &str) -> bool {
     ];
     client_mode(source, below) == Ok(Mode::None)
         && keys.iter().any(|key| source.is_explicit(key) == Ok(true))
+}
+
+/// Whether the settings ask clients to sign in. They may be incomplete on a broker without a gateway.
+pub(crate) fn has_sign_in(source: &Source, below: &str) -> bool {
+    client_mode(source, below) != Ok(Mode::None)
 }
 
 /// The checks of the gateway whose keys are below `below`.

@@ -8,13 +8,14 @@ use skep_protocol::Key;
 use skep_protocol::trace::Sampler;
 use skep_system::memory::Budget;
 
-use crate::http::{self, ManagementConfig, RestConfig, address};
+use crate::authentication::has_sign_in;
+use crate::http::{self, ManagementConfig, RestConfig};
 use crate::limits::FORMER_KEY_COUNTER_MAX;
 use crate::tls::{TlsConfig, TlsKeys};
 use crate::{
     AuthenticationConfig, BackupConfig, ChecksConfig, ClusterConfig, ConfigError, ExporterConfig,
     ExportingConfig, FlowControlConfig, GlobalListenerConfig, IndexConfig, SecretStoreConfig,
-    SecurityConfig, Source, StandbyConfig, units,
+    SecurityConfig, Source, StandbyConfig, listen, units,
 };
 
 /// All settings of a broker. A restore uses the same.
@@ -168,8 +169,11 @@ impl BrokerConfig {
         if index.is_none() {
             crate::index::check_not_needed(&exporters)?;
         }
-        let management = http::management(source, gateway.as_mut())?;
         let below = "zeebe.broker.gateway";
+        let management = http::management(source, gateway.as_mut(), has_sign_in(source, below))?;
+        let membership = cluster.internal.as_ref().map(|it| &it.membership);
+        let checks =
+            ChecksConfig::from_source(source, below, gateway.as_ref(), &management, membership)?;
         let config = BrokerConfig {
             node_id,
             cluster,
@@ -208,7 +212,7 @@ impl BrokerConfig {
             exporting: ExportingConfig::from_source(source)?,
             global_listeners: GlobalListenerConfig::from_source(source)?,
             index,
-            checks: ChecksConfig::from_source(source, below, gateway.as_ref(), &management)?,
+            checks,
             management,
             gateway,
             is_drill: false,
@@ -314,18 +318,17 @@ fn gateway(source: &Source) -> Result<Option<GatewayListenConfig>, ConfigError> 
     if !source.boolean("zeebe.broker.gateway.enable")? {
         return Ok(None);
     }
-    let host_key = "zeebe.broker.gateway.network.host";
-    let (host_key, host) = match source.optional_text(host_key)? {
-        Some(host) => (host_key, host),
-        None => (
-            "zeebe.broker.network.host",
-            source.text("zeebe.broker.network.host")?,
-        ),
-    };
-    let port_key = "zeebe.broker.gateway.network.port";
-    let address = address(source, host_key, &host, port_key)?;
-    let documents = "zeebe.broker.documents";
-    gateway_at(source, "zeebe.broker.gateway", documents, address).map(Some)
+    let hosts = [
+        "zeebe.broker.gateway.network.host",
+        "zeebe.broker.network.host",
+    ];
+    gateway_at(
+        source,
+        "zeebe.broker.gateway",
+        "zeebe.broker.documents",
+        &hosts,
+    )
+    .map(Some)
 }
 
 /// Reads the settings of the gateway whose keys begin with `keys`, or with `documents`.
@@ -333,7 +336,7 @@ pub(crate) fn gateway_at(
     source: &Source,
     keys: &str,
     documents: &str,
-    address: SocketAddr,
+    host_keys: &[&str],
 ) -> Result<GatewayListenConfig, ConfigError> {
     let key = |name: &str| format!("{keys}.{name}");
     let max_key = &key("network.maxMessageSize");
@@ -351,8 +354,11 @@ pub(crate) fn gateway_at(
         return Err(source.wrong(size_key, &source.text(size_key)?, "from 1KB to 16GB"));
     }
     let authentication = AuthenticationConfig::from_source(source, keys)?;
+    let has_sign_in = authentication.is_some();
+    let tls = TlsConfig::from_source(source, &TlsKeys::of_zeebe(keys))?;
+    let is_protected = has_sign_in || tls.as_ref().is_some_and(TlsConfig::is_mutual);
     Ok(GatewayListenConfig {
-        address,
+        address: listen::address(source, host_keys, &key("network.port"), is_protected)?,
         max_message_bytes: max_message_bytes as usize,
         request_timeout: source.duration(&key("cluster.requestTimeout"))?,
         initial_stream_window: source.number(&key("jobStream.initialWindow"), 0, 10_000)? as usize,
@@ -363,7 +369,7 @@ pub(crate) fn gateway_at(
             min_empty_responses: source.number(&key("longPolling.minEmptyResponses"), 1, 1000)?
                 as u32,
         },
-        tls: TlsConfig::from_source(source, &TlsKeys::of_zeebe(keys))?,
+        tls,
         security: SecurityConfig::from_source(source, keys, authentication.as_ref())?,
         authentication,
         documents: None,
@@ -371,7 +377,7 @@ pub(crate) fn gateway_at(
         unowned_documents_need_hash: source
             .boolean(&format!("{documents}.requireHashWithoutTenant"))?,
         secrets: SecretStoreConfig::from_source(source)?,
-        rest: http::rest(source)?,
+        rest: http::rest(source, has_sign_in)?,
     })
 }
 

@@ -5,11 +5,13 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::http::address;
+use crate::authentication::has_sign_in;
 use crate::layout::{CurrentLayout, Layout};
+use crate::membership::{Role, SECRET};
+use crate::names::with_variable;
 use crate::partitioning::distribution;
 use crate::tls::{TlsConfig, TlsKeys};
-use crate::{ConfigError, Source, units};
+use crate::{ConfigError, MembershipConfig, Source, listen, units};
 
 /// The cluster that a broker belongs to.
 #[derive(Debug, Clone)]
@@ -53,8 +55,19 @@ pub struct InternalConfig {
     /// Whether the configuration expects other nodes. Otherwise the port stays closed until the
     /// cluster grows.
     pub expects_others: bool,
-    /// Its certificate for connections in both directions; `None` if nodes do not use TLS.
-    pub tls: Option<TlsConfig>,
+    /// The protection of its connections.
+    pub membership: MembershipConfig,
+    /// Why the port must not be opened with these settings, if it must not.
+    pub refusal: Option<String>,
+}
+
+impl InternalConfig {
+    /// Whether a contact point may be another broker.
+    pub fn has_other_contacts(&self) -> bool {
+        let port = self.advertised_port.unwrap_or(self.address.port());
+        let own = [&*self.advertised_host, "localhost"].map(|host| format!("{host}:{port}"));
+        self.contacts.iter().any(|contact| !own.contains(contact))
+    }
 }
 
 const CLUSTER_SIZE_MAX: u64 = BROKERS_MAX as u64;
@@ -71,6 +84,10 @@ const INTERNAL_PORT: u16 = 26_502;
 const SIZE: &str = "zeebe.broker.cluster.clusterSize";
 const FACTOR: &str = "zeebe.broker.cluster.replicationFactor";
 const CONTACTS: &str = "zeebe.broker.cluster.initialContactPoints";
+const HOSTS: [&str; 2] = [
+    "zeebe.broker.network.internalApi.host",
+    "zeebe.broker.network.host",
+];
 
 impl ClusterConfig {
     /// The layout in effect, which changes while the broker runs.
@@ -91,21 +108,6 @@ impl ClusterConfig {
     /// The present number of brokers.
     pub fn size(&self) -> u32 {
         self.layout().size()
-    }
-
-    /// Whether only its contact points open the internal port of this single broker, and any host
-    /// may connect there.
-    pub fn has_incidental_port(&self) -> bool {
-        let layout = self.layout();
-        layout.size() == 1
-            && layout.version == 0
-            && self.internal.as_ref().is_some_and(|it| {
-                let has_mtls = it
-                    .tls
-                    .as_ref()
-                    .is_some_and(|tls| tls.client_authorities.is_some());
-                !it.expects_others && !it.contacts.is_empty() && !has_mtls
-            })
     }
 
     /// The present voters of a partition, the preferred leader first.
@@ -205,7 +207,6 @@ fn kept_entries_max(source: &Source) -> Result<u64, ConfigError> {
 }
 
 fn internal(source: &Source, size: u32) -> Result<Option<InternalConfig>, ConfigError> {
-    let address = internal_address(source)?;
     let port_key = "zeebe.broker.network.internalApi.advertisedPort";
     let advertised_port = match source.given(port_key)? {
         Some(_) => Some(source.number(port_key, 1, 65_535)? as u16),
@@ -229,27 +230,45 @@ fn internal(source: &Source, size: u32) -> Result<Option<InternalConfig>, Config
         Err(_) if !expects_others && contacts.is_empty() => return Ok(None),
         tls => tls?,
     };
-    Ok(Some(InternalConfig {
-        address,
+    let membership = MembershipConfig::from_source(source, Role::Broker, tls)?;
+    let port_key = "zeebe.broker.network.internalApi.port";
+    let mut config = InternalConfig {
+        address: listen::address(source, &HOSTS, port_key, membership.is_decided())?,
         advertised_host,
         advertised_port,
         contacts,
         expects_others,
-        tls,
-    }))
+        membership,
+        refusal: None,
+    };
+    if has_sign_in(source, "zeebe.broker.gateway") {
+        config.refusal = config.membership.refusal(Role::Broker);
+    } else if !config.membership.is_decided() && listen::configured(source, &HOSTS)?.is_none() {
+        config.refusal = unreachable(&config);
+    }
+    Ok(Some(config))
 }
 
-fn internal_address(source: &Source) -> Result<SocketAddr, ConfigError> {
-    let own_key = "zeebe.broker.network.internalApi.host";
-    let (host_key, host) = match source.optional_text(own_key)? {
-        Some(host) => (own_key, host),
-        None => (
-            "zeebe.broker.network.host",
-            source.text("zeebe.broker.network.host")?,
-        ),
+/// Why other nodes cannot be expected to reach a port that is on loopback only by default.
+fn unreachable(config: &InternalConfig) -> Option<String> {
+    let is_local = |host: &str| ["127.0.0.1", "localhost"].contains(&host);
+    let contacts = config.contacts.iter();
+    let hosts = contacts.filter_map(|contact| Some(contact.rsplit_once(':')?.0));
+    let reason = match hosts
+        .chain([&*config.advertised_host])
+        .find(|host| !is_local(host))
+    {
+        Some(host) => format!("the cluster uses the host {host}"),
+        None if config.expects_others && config.contacts.is_empty() => {
+            "this broker depends on standalone gateways".to_owned()
+        }
+        None => return None,
     };
-    let port_key = "zeebe.broker.network.internalApi.port";
-    address(source, host_key, &host, port_key)
+    Some(format!(
+        "The internal port requires no credentials, so it listens on 127.0.0.1 by default, but {reason}. Set {} to the address to listen on, such as 0.0.0.0, or protect the port with {}.",
+        with_variable(HOSTS[1]),
+        with_variable(SECRET[0])
+    ))
 }
 
 /// Addresses of nodes, separated by commas; the default port may be left out.

@@ -21,6 +21,20 @@ const ON_PLATFORM: &str = "spring.config.activate.oncloudplatform";
 /// release has far more, and a hand-written one far fewer.
 const TEMPLATE_DEFAULTS_MIN: usize = 50;
 
+/// Unsafe defaults of earlier releases. In a copy of their file, nobody has chosen them.
+const FORMER_DEFAULTS: [(&str, &str); 8] = [
+    ("zeebe.broker.network.host", "0.0.0.0"),
+    ("zeebe.gateway.network.host", "0.0.0.0"),
+    ("server.address", "0.0.0.0"),
+    ("management.server.address", "0.0.0.0"),
+    ("zeebe.broker.documents.requireHashWithoutTenant", "false"),
+    ("zeebe.gateway.documents.requireHashWithoutTenant", "false"),
+    ("zeebe.broker.data.backup.continuous", "false"),
+    ("zeebe.broker.data.backup.onEmptyStart", "report"),
+];
+/// A key that only the files of later releases have.
+const SINCE_FORMER_DEFAULTS: &str = "zeebe.broker.cluster.trustNetwork";
+
 /// Keys as they are written, with their values, in the order of the document.
 type Entries = Vec<(String, String)>;
 
@@ -33,6 +47,8 @@ pub(crate) struct Document {
     pub values: BTreeMap<String, String>,
     /// The keys that only repeat their defaults, if it is a copy of the distributed file.
     pub template: BTreeSet<String>,
+    /// The keys that were dropped, because they only repeat a former default.
+    pub outdated: Vec<&'static str>,
     pub on_profile: Option<String>,
     pub on_platform: Option<String>,
 }
@@ -155,9 +171,23 @@ impl Document {
         }
         let on_profile = ON_PROFILE.into_iter().find_map(|key| values.remove(key));
         let on_platform = values.remove(ON_PLATFORM);
+        let template = template_defaults(&values);
+        let mut outdated = Vec::new();
+        if !template.is_empty() && !values.contains_key(&relaxed(SINCE_FORMER_DEFAULTS)) {
+            for (key, former) in FORMER_DEFAULTS {
+                let name = relaxed(key);
+                if !template.contains(&name)
+                    && values.get(&name).is_some_and(|it| it.trim() == former)
+                {
+                    values.remove(&name);
+                    outdated.push(key);
+                }
+            }
+        }
         Ok(Document {
             place: place.to_owned(),
-            template: template_defaults(&values),
+            template,
+            outdated,
             values,
             on_profile,
             on_platform,

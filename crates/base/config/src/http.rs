@@ -4,9 +4,13 @@ use std::net::{IpAddr, SocketAddr};
 
 use ipnet::IpNet;
 
+use crate::authentication::management_mode;
 use crate::security::trusted_proxies;
 use crate::tls::{TlsConfig, TlsKeys};
-use crate::{AuthenticationConfig, ConfigError, EndpointsConfig, GatewayListenConfig, Source};
+use crate::{
+    AuthenticationConfig, ConfigError, EndpointsConfig, GatewayListenConfig, ManagementMode,
+    Source, listen,
+};
 
 /// Default port of the REST API.
 const REST_PORT: u16 = 8080;
@@ -68,42 +72,19 @@ pub enum ServerPort {
     Separate,
     /// One listener serves both APIs.
     Shared,
-    /// Either may be meant, but sharing would bypass authentication.
+    /// Either may be meant, but sharing would bypass authentication or expose the management API.
     SharingRefused,
 }
 
-pub(crate) fn address(
-    source: &Source,
-    host_key: &str,
-    host: &str,
-    port_key: &str,
-) -> Result<SocketAddr, ConfigError> {
-    let ip: IpAddr = match host {
-        "localhost" => IpAddr::from([127, 0, 0, 1]),
-        host => host.parse().map_err(|_| {
-            source.wrong(host_key, host, "an IP address such as 0.0.0.0 or 127.0.0.1")
-        })?,
-    };
-    Ok(SocketAddr::new(
-        ip,
-        source.number(port_key, 0, 65_535)? as u16,
-    ))
+fn server(source: &Source, below: &str, has_sign_in: bool) -> Result<HttpConfig, ConfigError> {
+    let tls = TlsConfig::from_source(source, &TlsKeys::of_http(below))?;
+    let is_protected = has_sign_in || tls.as_ref().is_some_and(TlsConfig::is_mutual);
+    let (host_key, port_key) = (format!("{below}.address"), format!("{below}.port"));
+    let address = listen::address(source, &[&host_key], &port_key, is_protected)?;
+    Ok(HttpConfig { address, tls })
 }
 
-fn server(source: &Source, below: &str) -> Result<HttpConfig, ConfigError> {
-    let host_key = format!("{below}.address");
-    Ok(HttpConfig {
-        address: address(
-            source,
-            &host_key,
-            &source.text(&host_key)?,
-            &format!("{below}.port"),
-        )?,
-        tls: TlsConfig::from_source(source, &TlsKeys::of_http(below))?,
-    })
-}
-
-pub(crate) fn rest(source: &Source) -> Result<Option<RestConfig>, ConfigError> {
+pub(crate) fn rest(source: &Source, has_sign_in: bool) -> Result<Option<RestConfig>, ConfigError> {
     let mcp = source.boolean("camunda.mcp.enabled")?;
     if !source.boolean("camunda.rest.enabled")? {
         if mcp {
@@ -112,7 +93,7 @@ pub(crate) fn rest(source: &Source) -> Result<Option<RestConfig>, ConfigError> {
         }
         return Ok(None);
     }
-    let HttpConfig { address, tls } = server(source, "server")?;
+    let HttpConfig { address, tls } = server(source, "server", has_sign_in)?;
     Ok(Some(RestConfig {
         address,
         tls,
@@ -128,20 +109,36 @@ pub(crate) fn rest(source: &Source) -> Result<Option<RestConfig>, ConfigError> {
 pub(crate) fn management(
     source: &Source,
     gateway: Option<&mut GatewayListenConfig>,
+    has_sign_in: bool,
 ) -> Result<ManagementConfig, ConfigError> {
-    let HttpConfig { address, tls } = server(source, "management.server")?;
+    let authentication = AuthenticationConfig::of_management(source)?;
+    let is_protected = authentication.is_some()
+        || has_sign_in && management_mode(source)? != Some(ManagementMode::None);
+    let HttpConfig { address, tls } = server(source, "management.server", is_protected)?;
     let mut config = ManagementConfig {
         address,
         tls,
         also: None,
         endpoints: EndpointsConfig::from_source(source)?,
-        authentication: AuthenticationConfig::of_management(source)?,
+        authentication,
         allowed_hosts: allowed_hosts(source)?,
         trusted_proxies: trusted_proxies(source)?,
         server_port: ServerPort::Separate,
     };
     if source.is_chosen("server.port")? && !source.is_chosen("management.server.port")? {
-        config.assign_server_port(server(source, "server")?, gateway);
+        let mut server = server(source, "server", has_sign_in)?;
+        let has_rest = gateway.as_ref().is_some_and(|it| it.rest.is_some());
+        let of_server = listen::configured(source, &["server.address"])?;
+        let own = listen::configured(source, &["management.server.address"])?;
+        if !has_rest {
+            // The port is the management API's alone, so either address is meant for it.
+            let ip = own.or(of_server).unwrap_or(address.ip());
+            config.address.set_ip(ip);
+            server.address.set_ip(of_server.unwrap_or(ip));
+        }
+        // Opening the REST API must not open the management API.
+        let stays_local = has_rest && own.is_none() && !server.address.ip().is_loopback();
+        config.assign_server_port(server, gateway, stays_local);
     } else if let Some(rest) = gateway.and_then(|gateway| gateway.rest.as_ref())
         && rest.chosen
         && collide(rest.address, address)
@@ -166,6 +163,7 @@ impl ManagementConfig {
         &mut self,
         server: HttpConfig,
         gateway: Option<&mut GatewayListenConfig>,
+        stays_local: bool,
     ) {
         let authenticates = self.authentication.is_some()
             || gateway
@@ -176,7 +174,7 @@ impl ManagementConfig {
         let authorities = |tls: &Option<TlsConfig>| tls.clone()?.client_authorities;
         let loses_mtls = authorities(&self.tls).is_some_and(|own| Some(own) != authorities(&tls));
         let (port, rest_ip) = (server.address.port(), server.address.ip());
-        if loses_mtls || authenticates && rest.is_some() {
+        if stays_local || loses_mtls || authenticates && rest.is_some() {
             self.server_port = ServerPort::SharingRefused;
             match rest {
                 Some(rest) if port == self.address.port() => rest.use_default_port(),

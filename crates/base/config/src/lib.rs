@@ -36,6 +36,8 @@ mod initialization;
 mod keeper;
 mod layout;
 mod limits;
+mod listen;
+mod membership;
 mod names;
 mod near_misses;
 mod oidc;
@@ -76,6 +78,7 @@ pub use http::{HttpConfig, ManagementConfig, RestConfig, ServerPort};
 pub use index::{IndexConfig, RetentionRule};
 pub use keeper::{BackupRetention, KeeperConfig, Recurrence};
 pub use layout::Layout;
+pub use membership::MembershipConfig;
 pub use names::variable_of;
 pub use oidc::{OidcClientConfig, OidcConfig, OidcLogoutConfig};
 

@@ -153,6 +153,15 @@ const BEFORE_BACKUPS: &[Property] = &[
         "zeebe-cluster",
         "Name of the cluster, the same on all brokers. Backups contain it. Clusters that share a bucket need different base paths.",
     ),
+    list(secret(
+        "zeebe.broker.cluster.secret",
+        "Secret of at least 16 characters by which brokers and gateways prove their membership; during a rotation two, separated by a comma. With sign-in, a cluster needs it or mTLS. docs/guides/security.md explains it.",
+    )),
+    key(
+        "zeebe.broker.cluster.trustNetwork",
+        "false",
+        "Whether nodes without a secret may connect: while the secret is introduced, or if a firewall protects the internal port.",
+    ),
     list(key(
         "zeebe.broker.cluster.initialContactPoints",
         "",
@@ -160,8 +169,8 @@ const BEFORE_BACKUPS: &[Property] = &[
     )),
     key(
         "zeebe.broker.network.host",
-        "0.0.0.0",
-        "Address that the gateway listens on, unless the gateway has its own.",
+        "",
+        "Address that the gateway and the internal port listen on, unless they have their own. If not given, all addresses if the port requires credentials, otherwise 127.0.0.1.",
     ),
     key(
         "zeebe.broker.network.advertisedHost",
@@ -176,7 +185,7 @@ const BEFORE_BACKUPS: &[Property] = &[
     key(
         "zeebe.broker.network.internalApi.port",
         "26502",
-        "Port on which a broker of a cluster listens for other nodes. Let only nodes of the cluster reach it, or protect it with certificates.",
+        "Port on which a broker of a cluster listens for other nodes. Protect it with zeebe.broker.cluster.secret or certificates.",
     ),
     key(
         "zeebe.broker.network.internalApi.advertisedHost",
@@ -382,7 +391,7 @@ const AFTER_BACKUPS: &[Property] = &[
     list(key(
         "zeebe.broker.index.hiddenVariables",
         "",
-        "Patterns for names of variables whose values never reach the index, such as password,*Token.",
+        "Patterns for names of variables whose values reach neither the index nor exporters, such as password,*Token.",
     )),
     key(
         "zeebe.broker.index.backup",
@@ -401,7 +410,7 @@ const AFTER_BACKUPS: &[Property] = &[
     ),
     key(
         "zeebe.broker.documents.requireHashWithoutTenant",
-        "false",
+        "true",
         "With tenant checks: whether documents that were stored below feature level 4, and so have no tenant, can be read and deleted only with their contentHash.",
     ),
     key(
@@ -470,8 +479,8 @@ const AFTER_BACKUPS: &[Property] = &[
     ),
     key(
         "zeebe.gateway.network.host",
-        "0.0.0.0",
-        "Standalone gateway (skep gateway; docs/guides/cluster.md): address on which it listens.",
+        "",
+        "Standalone gateway (skep gateway; docs/guides/cluster.md): address on which it listens. If not given, all addresses if the port requires credentials, otherwise 127.0.0.1.",
     ),
     key(
         "zeebe.gateway.network.port",
@@ -490,7 +499,7 @@ const AFTER_BACKUPS: &[Property] = &[
     ),
     key(
         "zeebe.gateway.documents.requireHashWithoutTenant",
-        "false",
+        "true",
         "With tenant checks: whether documents that were stored below feature level 4, and so have no tenant, can be read and deleted only with their contentHash.",
     ),
     key(
@@ -510,6 +519,15 @@ const AFTER_BACKUPS: &[Property] = &[
         "zeebe.gateway.cluster.clusterName",
         "zeebe-cluster",
         "Name of the cluster, as its brokers have it.",
+    ),
+    list(secret(
+        "zeebe.gateway.cluster.secret",
+        "The brokers' secret; zeebe.broker.cluster.secret if not given.",
+    )),
+    key(
+        "zeebe.gateway.cluster.trustNetwork",
+        "false",
+        "Whether brokers without a secret are accepted; zeebe.broker.cluster.trustNetwork if not given.",
     ),
     key(
         "zeebe.gateway.cluster.security.enabled",

@@ -23,6 +23,7 @@ const PLUGINS: &str = "Skep runs no Java interceptors or filters; authentication
 const BACKUPS: &str =
     "Backups are encrypted with zeebe.broker.data.backup.encryption.key, .keyFile or .keyCommand";
 const RETENTION: &str = "Backups are kept by zeebe.broker.data.backup.retention.window, .count, .hourly, .daily, .weekly and .monthly";
+const SECRET: &str = "The secret between nodes is set with zeebe.broker.cluster.secret";
 const EXPORTERS: &str =
     "An exporter is configured with camunda.data.exporters.<id>.className and .args";
 
@@ -58,6 +59,8 @@ const NAMESPACES: &[(&str, &str)] = &[
     ("zeebe.broker.network.security", "TLS uses PEM files: zeebe.broker.network.security.certificateChainPath and .privateKeyPath"),
     ("zeebe.gateway.security", "TLS uses PEM files: zeebe.gateway.security.certificateChainPath and .privateKeyPath"),
     ("zeebe.gateway.cluster.security", "TLS uses PEM files: zeebe.gateway.cluster.security.certificateChainPath and .privateKeyPath"),
+    ("zeebe.broker.cluster.secret", SECRET),
+    ("zeebe.gateway.cluster.secret", SECRET),
     ("zeebe.broker.gateway.multiTenancy", TENANTS),
     ("zeebe.gateway.multiTenancy", TENANTS),
     ("zeebe.broker.gateway.interceptors", PLUGINS),
@@ -105,9 +108,10 @@ const ID_PATTERNS: [&str; 2] = ["^[a-zA-Z0-9_@.+-]+$", "^[a-zA-Z0-9_~@.+-]+$"];
 
 /// Groups of keys of which any one switches a protection on. An empty value, as a missing secret
 /// leaves it, would switch it off without a word.
-const SWITCHES: [&[&str]; 9] = [
+const SWITCHES: [&[&str]; 10] = [
     &["zeebe.broker.index.retention.minimumAge"],
     &["zeebe.broker.data.backup.retention.window"],
+    &crate::membership::SECRET,
     &[AUTHORIZATIONS],
     &[TENANT_CHECKS],
     &[REQUIRED_CLAIMS],

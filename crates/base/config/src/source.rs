@@ -179,7 +179,11 @@ impl Source {
             format!("{path} is not read: remove it, or add it to SPRING_CONFIG_ADDITIONALLOCATION")
         });
         let of_foreign = self.foreign.iter().map(|path| format!("{path} is not read, because it looks like the file of an application: it has no zeebe.* or camunda.* setting of a broker. To read it, name it with --config"));
+        let of_outdated = self.documents.iter().filter(|it| !it.outdated.is_empty()).map(|it| {
+            format!("{} repeats the defaults of an earlier release for {}, which are ignored: remove those lines. To keep such a value, set it in the environment", it.place, it.outdated.join(", "))
+        });
         of_keys
+            .chain(of_outdated)
             .chain(of_variables)
             .chain(of_files)
             .chain(of_foreign)

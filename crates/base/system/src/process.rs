@@ -4,7 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use rustix::fs::Mode;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit, umask};
 
 /// `OPEN_MAX` of macOS, which reports no hard limit but may refuse a soft limit above this one.
 const OPEN_MAX: u64 = 10_240;
@@ -17,6 +18,12 @@ pub fn raise_open_file_limit() {
     if set(limit.maximum).is_err() && limit.current.is_some_and(|soft| soft < OPEN_MAX) {
         let _ = set(Some(OPEN_MAX));
     }
+}
+
+/// Denies other users all access to the files that this process and its children create. Call it
+/// before threads create any.
+pub fn restrict_umask() {
+    umask(umask(Mode::RWXO) | Mode::RWXO);
 }
 
 /// The soft limit of open files.

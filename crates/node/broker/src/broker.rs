@@ -417,7 +417,7 @@ fn management_api(
     environment: &Environment,
     checks: Checks,
 ) -> (Arc<Api>, Arc<ProtectionMonitor>) {
-    let monitor = ProtectionMonitor::new(&node.router, config.checks, Some(&config.cluster));
+    let monitor = ProtectionMonitor::new(&node.router, config.checks);
     let exposure = exposure(&config.management);
     let time_limit = request_timeout(config);
     let admin = Arc::new(AdminService::new(node, config, time_limit, checks));

@@ -71,6 +71,25 @@ pub struct InternalPort<'a> {
     bound: SocketAddr,
 }
 
+/// Refuses a broker that needs its internal port, but must not open it. A single one that names
+/// only itself runs as if it had no contact points.
+pub fn check_port(config: &mut BrokerConfig) -> Result<(), BrokerError> {
+    let is_alone = config.cluster.layout().brokers == [config.node_id].into();
+    let Some(internal) = &mut config.cluster.internal else {
+        return Ok(());
+    };
+    let Some(refusal) = &internal.refusal else {
+        return Ok(());
+    };
+    if !is_alone || internal.expects_others || internal.has_other_contacts() {
+        return Err(BrokerError::Membership(refusal.clone()));
+    }
+    if !std::mem::take(&mut internal.contacts).is_empty() {
+        warn!("the internal port stays closed, so no gateway or broker can connect. {refusal}");
+    }
+    Ok(())
+}
+
 /// Binds the internal port, if another node may need it.
 pub async fn listen_to_nodes(
     config: &BrokerConfig,
@@ -97,6 +116,9 @@ async fn bind(
     internal: &InternalConfig,
     network: Network,
 ) -> Result<InternalPort<'_>, BrokerError> {
+    if let Some(refusal) = &internal.refusal {
+        return Err(BrokerError::Membership(refusal.clone()));
+    }
     let variable = "ZEEBE_BROKER_NETWORK_INTERNALAPI_PORT";
     let (listener, bound) = listen(&network, internal.address, "other nodes", variable).await?;
     Ok(InternalPort {
@@ -148,8 +170,8 @@ pub fn join(
         checks: Arc::clone(&monitor.peers),
     };
     let contacts = &internal.contacts;
-    let security = node_security(internal.tls.as_ref(), certificates)?;
-    report::port("internal API", bound, internal.tls.as_ref(), None);
+    let security = node_security(&internal.membership, certificates)?;
+    report::internal(bound, &internal.membership);
     let handler = Arc::new(handler);
     let transport = Transport::start(
         network,

@@ -16,6 +16,9 @@ pub enum BrokerError {
     /// The data directory cannot be used.
     #[error("{0}")]
     DataDirectory(String),
+    /// The settings do not permit connections to other nodes.
+    #[error("{0}")]
+    Membership(String),
     /// The settings lack an access check that the data requires.
     #[error("{0}")]
     Unprotected(String),

@@ -45,6 +45,9 @@ impl Gateway {
         config: GatewayConfig,
         loggers: Arc<dyn Loggers>,
     ) -> Result<Gateway, BrokerError> {
+        if let Some(refusal) = config.refusal() {
+            return Err(BrokerError::Membership(refusal));
+        }
         let router = Arc::new(make_router(&config));
         let (stop, stopped) = watch::channel(false);
         let mut servers = Vec::new();
@@ -52,7 +55,7 @@ impl Gateway {
         let certificates = Arc::new(Certificates::default());
         let metrics = GatewayMetrics::new(&certificates, None);
         let calls = Arc::clone(&metrics.calls);
-        let monitor = ProtectionMonitor::new(&router, config.checks, None);
+        let monitor = ProtectionMonitor::new(&router, config.checks);
         let checks = Arc::clone(&monitor.peers);
         let admin = Arc::new(GatewayAdmin {
             checks: Arc::clone(&checks),
@@ -183,7 +186,7 @@ fn join(
         own: identity.clone(),
         checks,
     };
-    let security = node_security(config.tls.as_ref(), certificates)?;
+    let security = node_security(&config.membership, certificates)?;
     let contacts = &config.contacts;
     let transport = Transport::start(
         Network::Tcp,

@@ -54,6 +54,8 @@ impl Node {
         // An unreadable directory is reported when it is opened.
         let layout = starting_layout(&config).unwrap_or_else(|_| config.cluster.configured.clone());
         config.cluster.detach_layout(layout);
+        crate::cluster::check_port(&mut config)?;
+        crate::file_modes::close_directories(&config);
         skep_recovery::drill::prepare(&config)
             .await
             .map_err(BrokerError::from)?;

@@ -18,9 +18,9 @@ use futures::future::BoxFuture;
 use skep_admin::conditions::{Condition, Kind};
 use skep_cluster::access_checks::AccessChecks;
 use skep_cluster::router::Router;
-use skep_config::{ChecksConfig, ClusterConfig, ManagementMode};
+use skep_config::{ChecksConfig, ManagementMode};
 use skep_gateway::ProtectionGate;
-use skep_management::{Health, Node, Policy};
+use skep_management::{Coverage, Health, Node, Policy};
 use skep_protocol::node_message::SiteRole;
 use skep_protocol::values::{Protection, check};
 use skep_transport::GATEWAY_MIN;
@@ -39,8 +39,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 const UNKNOWN: &str = "No partition with a leader has told this node yet which access checks the cluster requires. Try again later";
 const OUTDATED_GATEWAY: &str = "A standalone gateway runs an earlier release. It does not check the tenants of documents, and its management port may accept changes without permissions. Upgrade all standalone gateways";
-const EXPOSED_PORT: &str = "Clients need credentials, but zeebe.broker.cluster.initialContactPoints opens the internal port of this single broker, which asks for none. Remove that setting, or enable mTLS with zeebe.broker.network.security";
-const OPEN_PORT: &str = "Authorizations are on, but the management port accepts changes, such as the deletion of backups, without credentials. Set management.server.authentication.mode to PERMISSIONS or BASIC. To keep the port open, set MANAGEMENT_SERVER_AUTHENTICATION_MODE=NONE";
+const OPTIONAL_SECRET: &str = "Nodes can connect without the cluster secret. Once all brokers and gateways have it, remove zeebe.broker.cluster.trustNetwork";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
@@ -63,13 +62,9 @@ pub struct ProtectionMonitor {
 
 impl ProtectionMonitor {
     /// For a node with these settings. Requests wait until it [runs](Self::run).
-    pub fn new(
-        router: &Arc<Router>,
-        own: ChecksConfig,
-        cluster: Option<&ClusterConfig>,
-    ) -> Arc<ProtectionMonitor> {
+    pub fn new(router: &Arc<Router>, own: ChecksConfig) -> Arc<ProtectionMonitor> {
         Arc::new(ProtectionMonitor {
-            peers: Arc::new(AccessChecks::new(router.own, own).in_cluster(cluster.cloned())),
+            peers: Arc::new(AccessChecks::new(router.own, own)),
             router: Arc::clone(router),
             own,
             state: watch::Sender::new(State::Starting),
@@ -116,10 +111,7 @@ impl ProtectionMonitor {
     async fn confirm(&self, record: Protection, disabled: &mut u8) {
         if self.is_verified() || self.own.missing(self.required_by(record)) == 0 {
             let removed = self.of_role(*disabled);
-            let added = Protection {
-                covers_management: self.own.management == Some(ManagementMode::Permissions),
-                ..self.of_role(self.effective_checks(record))
-            };
+            let added = self.of_role(self.effective_checks(record));
             if record.without(removed).with(added) == record
                 || record::write(&self.router, added, removed).await
             {
@@ -191,31 +183,28 @@ impl ProtectionMonitor {
 
     fn problem(&self) -> Option<String> {
         self.refusal()
-            .or_else(|| self.is_management_open().then(|| OPEN_PORT.to_owned()))
             .or_else(|| {
                 self.peers
                     .has_outdated_gateway()
                     .then(|| OUTDATED_GATEWAY.to_owned())
             })
             .or_else(|| {
-                self.peers
-                    .is_port_exposed()
-                    .then(|| EXPOSED_PORT.to_owned())
+                self.own
+                    .is_secret_optional
+                    .then(|| OPTIONAL_SECRET.to_owned())
             })
     }
 
-    fn has_authorizations(&self) -> bool {
-        let record = self.record().unwrap_or_default();
-        self.effective_checks(record) & check::AUTHORIZATIONS != 0
-    }
-
-    /// Whether changes on the management port need permissions. An unknown cluster counts as new.
-    pub fn covers_management(&self) -> bool {
-        self.has_authorizations()
-            && match self.own.management {
-                Some(mode) => mode != ManagementMode::None,
-                None => self.record().is_none_or(|it| it.covers_management),
-            }
+    /// Which requests to the management port need a client's credentials.
+    pub fn management_coverage(&self) -> Coverage {
+        let checks = self.effective_checks(self.record().unwrap_or_default());
+        let has_sign_in = self.own.has_sign_in || checks & check::OF_CLIENTS != 0;
+        match self.own.management {
+            Some(ManagementMode::None) => Coverage::Nothing,
+            Some(ManagementMode::Permissions) => Coverage::Changes,
+            _ if has_sign_in => Coverage::Everything,
+            _ => Coverage::Nothing,
+        }
     }
 
     fn may_serve(&self) -> bool {
@@ -287,19 +276,14 @@ impl ProtectionGate for ProtectionMonitor {
                 .or_else(|| is_unknown.then(|| UNKNOWN.to_owned()))
         })
     }
-
-    fn is_management_open(&self) -> bool {
-        let is_chosen = self.own.management.is_some() || self.own.enabled & check::OPERATORS != 0;
-        !is_chosen && self.has_authorizations() && !self.covers_management()
-    }
 }
 
 impl Policy for ProtectionMonitor {
-    fn requires_permissions(&self) -> BoxFuture<'_, Result<bool, String>> {
+    fn coverage(&self) -> BoxFuture<'_, Result<Coverage, String>> {
         Box::pin(async {
             self.settle().await;
             self.refusal()
-                .map_or_else(|| Ok(self.covers_management()), Err)
+                .map_or_else(|| Ok(self.management_coverage()), Err)
         })
     }
 

@@ -12,18 +12,18 @@ use skep_admin::introduction::ApiKind;
 use skep_auth::{AllowedHosts, AuthError, Authenticator};
 use skep_cluster::router::Router;
 use skep_config::{
-    Access, GatewayListenConfig, HttpConfig, ManagementConfig, SecretStoreConfig, ServerPort,
-    TlsConfig,
+    Access, GatewayListenConfig, HttpConfig, ManagementConfig, MembershipConfig, Secret,
+    SecretStoreConfig, ServerPort, TlsConfig,
 };
 use skep_dispatch::Brokers as _;
 use skep_gateway::{
     CallStats, Client, DirectoryFeed, GatewayConfig, LongPollingConfig, SecretStore, TenantLimits,
     rest_routes,
 };
-use skep_management::{Api, Endpoint, Exposure, Protection, RestPort};
+use skep_management::{Api, Coverage, Endpoint, Exposure, Protection, RestPort};
 use skep_system::shutdown;
 use skep_tls::{Acceptor, Identity, Listener, Network, Protocol, Sockets};
-use skep_transport::Security;
+use skep_transport::{ClusterSecret, Security};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tracing::{info, warn};
@@ -72,27 +72,29 @@ fn secured(
         .map_err(BrokerError::system(format!("listen for the {what}")))
 }
 
-/// TLS for connections between nodes, if a certificate is configured. Reads the certificate files.
+/// The protection of connections between nodes. Reads the certificate files.
 pub fn node_security(
-    tls: Option<&TlsConfig>,
+    config: &MembershipConfig,
     certificates: &Certificates,
-) -> Result<Option<Security>, BrokerError> {
+) -> Result<Security, BrokerError> {
     let what = "connections between nodes";
     let open = |tls| certificates.open(what, tls, Security::open, Security::renew);
-    let opened = tls.map(open).transpose();
-    opened.map_err(|source| BrokerError::Tls { what, source })
+    let opened = config.tls.as_ref().map(open).transpose();
+    let security = opened.map_err(|source| BrokerError::Tls { what, source })?;
+    let secrets = config.secrets.iter().map(Secret::reveal);
+    let secret =
+        (!config.secrets.is_empty()).then(|| ClusterSecret::new(secrets, !config.trusts_network));
+    Ok(security.unwrap_or_default().with_secret(secret))
 }
 
 /// The host names that a listener accepts; `None` for all. With TLS, the certificate already keeps
 /// a browser from using a foreign name.
 fn allowed_hosts(
     names: &[String],
-    (address, tls): (SocketAddr, Option<&TlsConfig>),
+    tls: Option<&TlsConfig>,
     is_authenticated: bool,
 ) -> Option<AllowedHosts> {
-    let is_checked =
-        !names.is_empty() || address.ip().to_canonical().is_loopback() && tls.is_none();
-    is_checked.then(|| AllowedHosts {
+    (!names.is_empty() || tls.is_none()).then(|| AllowedHosts {
         names: names.to_vec(),
         is_authenticated,
     })
@@ -114,16 +116,17 @@ async fn listen_to_operators(
     );
     let listener =
         secured(listener, what, (tls, certificates), connections)?.behind(&config.trusted_proxies);
+    let is_covered = monitor.management_coverage() != Coverage::Nothing;
     let guard = Api::guard(
         allowed_hosts(
             &config.allowed_hosts,
-            (bound, tls),
-            config.authentication.is_some(),
+            tls,
+            config.authentication.is_some() || is_covered,
         ),
         protection(config, clients, tls, monitor).await?,
     );
     let with_rest = config.server_port == ServerPort::Shared && address == config.address;
-    report::management(config, (bound, tls), with_rest, monitor.covers_management());
+    report::management(config, (bound, tls), with_rest, is_covered);
     Ok((listener.filtered(guard), bound))
 }
 
@@ -190,7 +193,7 @@ pub async fn serve_management(
         servers.push(tokio::spawn(serving));
     };
     if config.server_port == ServerPort::SharingRefused {
-        warn!(management = %config.address, "the management API does not share server.port with the REST API, because authentication is on. Set management.server.port to choose its port");
+        warn!(management = %config.address, "the management API does not share server.port with the REST API, because that would expose it. Set management.server.port to choose its port");
     }
     let given = (config.address, config.tls.as_ref());
     let (listener, bound) =
@@ -411,13 +414,11 @@ async fn serve_rest(
         bypasses_mtls: authorities(management.tls.as_ref())
             .is_some_and(|required| Some(required) != authorities(tls)),
         bypasses_address: !ip.is_unspecified() && ip != bound.ip(),
+        hides_backups: !exposure(management).has(Endpoint::Backups),
         is_open: clients.is_none() && !tls.is_some_and(TlsConfig::is_mutual),
     };
-    if port.is_open && (port.bypasses_address || !exposure(management).has(Endpoint::Backups)) {
-        report::open_rest(management, bound);
-    }
     let listener = listener.filtered(Api::guard_of_rest(
-        allowed_hosts(&management.allowed_hosts, (bound, tls), clients.is_some()),
+        allowed_hosts(&management.allowed_hosts, tls, clients.is_some()),
         Protection {
             exposure: rest_exposure(management),
             ..protection(management, Some(config), tls, monitor).await?

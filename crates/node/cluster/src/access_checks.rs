@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use skep_config::{BrokerConfig, ChecksConfig, ClusterConfig};
+use skep_config::{BrokerConfig, ChecksConfig};
 use skep_protocol::NodeId;
 use skep_protocol::values::check;
 use skep_transport::GATEWAY_MIN;
@@ -37,8 +37,6 @@ const FOLLOWS_RECORD: u8 = 32;
 pub struct AccessChecks {
     node: NodeId,
     own: u8,
-    /// Only on a broker.
-    cluster: Option<ClusterConfig>,
     peers: Mutex<BTreeMap<NodeId, u8>>,
 }
 
@@ -85,24 +83,8 @@ impl AccessChecks {
         AccessChecks {
             node,
             own: checks.enabled | if is_open { IS_OPEN } else { 0 },
-            cluster: None,
             peers: Mutex::default(),
         }
-    }
-
-    /// The same for a broker of this cluster.
-    pub fn in_cluster(self, cluster: Option<ClusterConfig>) -> AccessChecks {
-        AccessChecks { cluster, ..self }
-    }
-
-    /// Whether this broker requires credentials, but has an unprotected internal port that its
-    /// operator may not know of: before 0.2.0, the same settings left it closed.
-    pub fn is_port_exposed(&self) -> bool {
-        self.own & check::AUTHENTICATION != 0
-            && self
-                .cluster
-                .as_ref()
-                .is_some_and(ClusterConfig::has_incidental_port)
     }
 
     /// The checks that any connected broker makes.

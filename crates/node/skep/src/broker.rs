@@ -9,7 +9,6 @@ use std::path::Path;
 use skep_broker::{Environment, FinalArchiving, Listening, Node, NodeExit, SettledData};
 use skep_config::{BrokerConfig, GatewayListenConfig, ManagementMode};
 use skep_data_dir::{DataDirState, inspect_data_dir};
-use skep_protocol::values::check;
 use skep_recovery::restore::LayoutSource;
 use tracing::{info, warn};
 
@@ -374,10 +373,9 @@ fn open_to_others(config: &BrokerConfig, listening: Listening) -> String {
     let gateway =
         config.gateway.as_ref().is_some_and(lets_everybody_in) && clients.into_iter().any(is_open);
     let management = &config.management;
-    // An upgraded cluster reports its open port itself.
-    let has_permissions = config.checks.enabled & check::AUTHORIZATIONS != 0
-        && config.checks.management != Some(ManagementMode::None);
-    let is_protected = has_permissions
+    let has_sign_in =
+        config.checks.has_sign_in && config.checks.management != Some(ManagementMode::None);
+    let is_protected = has_sign_in
         || management.authentication.is_some()
         || management.tls.as_ref().is_some_and(|tls| tls.is_mutual());
     let what = match (gateway, is_open(listening.management) && !is_protected) {

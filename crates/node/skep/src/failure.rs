@@ -125,6 +125,7 @@ impl From<skep_broker::BrokerError> for Failure {
             skep_broker::BrokerError::Backups(skep_backup_service::SetupError::Setting {
                 ..
             })
+            | skep_broker::BrokerError::Membership(_)
             | skep_broker::BrokerError::Exporter(skep_broker::StartError::Argument { .. }) => {
                 Code::Usage
             }

@@ -68,7 +68,7 @@ impl Management {
             };
             let address = &self.0.address;
             let text = format!(
-                "the management API at {address} {problem}: set {OPERATOR_NAME} and {OPERATOR_PASSWORD} to a user of management.server.authentication.basic.users. With authorizations on, a user of the cluster or a token in {OPERATOR_TOKEN} is accepted too"
+                "the management API at {address} {problem}: set {OPERATOR_NAME} and {OPERATOR_PASSWORD} to a user of the cluster or of management.server.authentication.basic.users, or {OPERATOR_TOKEN} to a token"
             );
             return Err(Failure::new(Code::Refused, text));
         }

@@ -88,7 +88,15 @@ fn run(line: &usage::Line) -> Result<(), Failure> {
         Failure::new(Code::Internal, format!("start the async runtime: {error}"))
     })?;
     let result = runtime.block_on(async {
-        match line.prepare().await?.command {
+        let command = line.prepare().await?.command;
+        // These write sources and documentation, or run the user's own programs.
+        if !matches!(
+            command,
+            Command::Init(_) | Command::Man { .. } | Command::Work(_)
+        ) {
+            skep_broker::restrict_umask();
+        }
+        match command {
             Command::Init(arguments) => init::run(&arguments),
             Command::Broker(arguments) => broker::run(arguments).await,
             Command::Dev(arguments) => dev::run(arguments).await,

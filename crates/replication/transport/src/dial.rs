@@ -17,7 +17,6 @@ use crate::hello::{INQUIRY_INCARNATION, Identity, Mismatch};
 use crate::limits::{ADDRESSES_MAX, HANDSHAKE_TIMEOUT, REDIAL_MAX, REDIAL_MIN};
 use crate::node::{FirstDial, Shared, Stream, converse};
 use crate::peers::Presence;
-use crate::security;
 
 /// Addresses to dial.
 #[derive(Default)]
@@ -140,7 +139,7 @@ fn complain(address: &str, refusal: &Refusal, said: &mut Option<String>) {
 
 async fn connect(shared: &Shared, address: &str) -> Result<Stream, Refusal> {
     let stream = shared.network.connect(address).await?;
-    security::dialled(shared.security.as_ref(), address, stream).await
+    shared.security.dialled(address, stream).await
 }
 
 /// Gets the introduction of a broker that would accept this one.
@@ -150,14 +149,16 @@ async fn inquire(shared: &Shared, address: &str) -> Option<Bytes> {
         incarnation: INQUIRY_INCARNATION,
         ..shared.identity()
     };
-    handshake::dial(&mut stream, &own).await.err()?;
+    handshake::dial(&mut stream, &own, shared.secret())
+        .await
+        .err()?;
     handshake::introduction(&mut stream).await
 }
 
 async fn dial(shared: &Shared, address: &str) -> Result<(Stream, Connection), Refusal> {
     let attempt = async {
         let mut stream = connect(shared, address).await?;
-        let dialled = handshake::dial(&mut stream, &shared.identity()).await;
+        let dialled = handshake::dial(&mut stream, &shared.identity(), shared.secret()).await;
         if let Err(refusal @ Refusal::Mismatch(reason, peer)) = &dialled
             && refusal.is_introduced()
         {

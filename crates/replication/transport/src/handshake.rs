@@ -10,6 +10,7 @@ use crate::connection::{Connection, read_exactly};
 use crate::hello::{HelloError, Identity, Mismatch};
 use crate::limits::{HELLO_BYTES_MAX, INTRODUCTION_BYTES_MAX};
 use crate::peers::Peers;
+use crate::secret::{ClusterSecret, Side, challenge};
 
 /// Why no connection was established.
 #[derive(Debug, thiserror::Error)]
@@ -23,6 +24,12 @@ pub(crate) enum Refusal {
     /// The peer, with this identity, does not belong to the cluster.
     #[error("{0}")]
     Mismatch(Mismatch, Identity),
+    #[error("{NO_SECRET}")]
+    NoSecret,
+    #[error(
+        "the two nodes have different values of zeebe.broker.cluster.secret. To change it, first restart every node with OLD,NEW and then with NEW"
+    )]
+    OtherSecret,
     #[error("its handshake took too long")]
     Slow,
     /// Not a failure: the other connection stays in use.
@@ -57,6 +64,7 @@ impl Refusal {
     }
 }
 
+const NO_SECRET: &str = "only one of the two nodes has zeebe.broker.cluster.secret: set it on all brokers and gateways. To introduce it node by node, also set zeebe.broker.cluster.trustNetwork=true until all have it";
 const TOO_MANY: &str = "too many nodes are connected already";
 /// Part of the protocol. Earlier releases would take a verdict of its own for damage.
 const TAKEN: &str = "another node with this nodeId is connected";
@@ -69,9 +77,23 @@ const REFUSED: u8 = 2;
 pub(crate) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     own: &Identity,
+    secret: Option<&ClusterSecret>,
 ) -> Result<(Identity, Bytes), Refusal> {
-    put(stream, &own.hello(None)).await?;
-    let peer = Identity::decode(get(stream).await?)?;
+    let ours = own.hello(None, secret.map(|_| challenge()).transpose()?);
+    put(stream, &ours).await?;
+    let theirs = get(stream).await?;
+    let (peer, has_secret) = Identity::decode(theirs.clone())?;
+    match secret {
+        Some(secret) if has_secret => {
+            let hellos = [&ours[..], &theirs];
+            put(stream, &secret.proofs(Side::Dialler, hellos)).await?;
+            if !secret.accepts(Side::Listener, hellos, &get(stream).await?) {
+                return Err(Refusal::OtherSecret);
+            }
+        }
+        Some(secret) if secret.is_required => return Err(Refusal::NoSecret),
+        _ => {}
+    }
     if let Err(mismatch) = own.check(&peer) {
         return Err(Refusal::Mismatch(mismatch, peer));
     }
@@ -94,11 +116,11 @@ pub(crate) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
 pub(crate) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     own: &Identity,
+    secret: Option<&ClusterSecret>,
     peers: &Peers,
     payload: &[u8],
 ) -> Result<Connection, Refusal> {
-    let peer = Identity::decode(get(stream).await?)?;
-    put(stream, &own.hello(Some(&peer))).await?;
+    let peer = authenticate(stream, own, secret).await?;
     if let Err(mismatch) = own.check(&peer) {
         // Phrased from the peer's point of view: its own values are the other's to this node.
         let reason = peer.check(own).err().unwrap_or(mismatch.clone());
@@ -127,6 +149,36 @@ pub(crate) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
     assert!(payload.len() < HELLO_BYTES_MAX, "the payload is short");
     put(stream, &[&[WELCOME][..], payload].concat()).await?;
     Ok(connection)
+}
+
+/// Exchanges hellos and proofs with a dialler. That proves first, so that a stranger gets nothing
+/// against which to test guesses.
+async fn authenticate<S: AsyncRead + AsyncWrite + Unpin>(
+    stream: &mut S,
+    own: &Identity,
+    secret: Option<&ClusterSecret>,
+) -> Result<Identity, Refusal> {
+    let theirs = get(stream).await?;
+    let (peer, has_secret) = Identity::decode(theirs.clone())?;
+    let ours = own.hello(Some(&peer), secret.map(|_| challenge()).transpose()?);
+    put(stream, &ours).await?;
+    match secret {
+        Some(secret) if has_secret => {
+            let hellos = [&theirs[..], &ours];
+            if !secret.accepts(Side::Dialler, hellos, &get(stream).await?) {
+                put(stream, &[]).await?;
+                return Err(Refusal::OtherSecret);
+            }
+            put(stream, &secret.proofs(Side::Listener, hellos)).await?;
+        }
+        Some(secret) if secret.is_required => {
+            // The peer may have noticed another mismatch and have gone.
+            let _ = put(stream, &verdict(REFUSED, NO_SECRET)).await;
+            return Err(Refusal::NoSecret);
+        }
+        _ => {}
+    }
+    Ok(peer)
 }
 
 /// Reads the verdict and the introduction after such a refusal. Earlier releases send none.
@@ -163,5 +215,74 @@ async fn get(stream: &mut (impl AsyncRead + Unpin)) -> Result<Bytes, Refusal> {
             Err(HelloError::Tls.into())
         }
         _ => Err(HelloError::Magic.into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use skep_protocol::NodeId;
+
+    use super::*;
+    use crate::Shape;
+    use crate::testkit::Nothing;
+
+    fn identity(node: u32) -> Identity {
+        Identity {
+            node: NodeId(node),
+            life: node.into(),
+            cluster: "bees".to_owned(),
+            incarnation: [0; 16],
+            shape: Shape::default(),
+            address: String::new(),
+        }
+    }
+
+    /// Secrets separated by commas; a leading `?` makes them optional.
+    fn secret(text: &str) -> Option<ClusterSecret> {
+        let secrets = text.trim_start_matches('?').split(',');
+        (!text.is_empty()).then(|| ClusterSecret::new(secrets, !text.starts_with('?')))
+    }
+
+    /// The outcomes for the dialler and for the listener, node 0.
+    async fn meet(dialler: (u32, &str), listener: &str) -> [Result<(), Refusal>; 2] {
+        let (mut near, mut far) = tokio::io::duplex(1 << 16);
+        let dialling = async move {
+            let secret = secret(dialler.1);
+            dial(&mut near, &identity(dialler.0), secret.as_ref()).await
+        };
+        let accepting = async move {
+            let peers = Peers::new(NodeId(0), Arc::new(Nothing));
+            let secret = secret(listener);
+            accept(&mut far, &identity(0), secret.as_ref(), &peers, &[]).await
+        };
+        let (dialled, accepted) = tokio::join!(dialling, accepting);
+        [dialled.map(drop), accepted.map(drop)]
+    }
+
+    #[tokio::test]
+    async fn neighbouring_steps_of_a_rotation_connect() {
+        let steps = ["", "?a", "a", "a,b", "b"];
+        for pair in steps.windows(2) {
+            for (dialler, listener) in [(pair[0], pair[1]), (pair[1], pair[0])] {
+                let outcomes = meet((1, dialler), listener).await;
+                assert!(outcomes.iter().all(Result::is_ok), "{pair:?} {outcomes:?}");
+            }
+        }
+    }
+
+    #[tokio::test]
+    async fn both_sides_require_the_secret_before_all_else() {
+        // With the listener's own node id, a member would be taken for its twin.
+        for node in [0, 1] {
+            let [dialled, _] = meet((node, "a"), "").await;
+            assert!(matches!(dialled, Err(Refusal::NoSecret)));
+            let [_, accepted] = meet((node, ""), "a").await;
+            assert!(matches!(accepted, Err(Refusal::NoSecret)));
+            for outcome in meet((node, "?a"), "?b").await {
+                assert!(matches!(outcome, Err(Refusal::OtherSecret)));
+            }
+        }
     }
 }

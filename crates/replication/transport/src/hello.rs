@@ -4,6 +4,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use skep_protocol::NodeId;
 
 use crate::limits::HELLO_TEXT_BYTES_MAX;
+use crate::secret::Challenge;
 
 const MAGIC: &[u8; 8] = b"SKEPNODE";
 /// Earlier releases take this for another protocol, and not for a misconfigured member.
@@ -13,6 +14,8 @@ pub const DRILL_SUFFIX: &str = " (drill)";
 const VERSION: u16 = 1;
 /// The tagged field 1 with the value true.
 const IS_RECORDED: [u8; 2] = [8, 1];
+/// The tag and length of field 2.
+const CHALLENGE: [u8; 2] = [18, size_of::<Challenge>() as u8];
 
 /// Standalone gateways draw random node ids from here on; brokers have lower ones.
 pub const GATEWAY_MIN: NodeId = NodeId(1 << 31);
@@ -204,16 +207,16 @@ impl Identity {
 
     /// The hello for a peer, if that is known. Earlier releases refuse one that says that the shape
     /// is recorded, so it does only where the shapes may differ.
-    pub(crate) fn hello(&self, peer: Option<&Identity>) -> Bytes {
+    pub(crate) fn hello(&self, peer: Option<&Identity>, challenge: Option<Challenge>) -> Bytes {
         let may_differ = peer.map_or(self.shape.is_changed, |peer| {
             peer.node < GATEWAY_MIN && peer.shape.numbers() != self.shape.numbers()
         });
         let mut told = self.clone();
         told.shape.is_recorded &= may_differ;
-        told.encode()
+        told.encode(challenge)
     }
 
-    pub(crate) fn encode(&self) -> Bytes {
+    fn encode(&self, challenge: Option<Challenge>) -> Bytes {
         let mut out = BytesMut::new();
         out.put_slice(if self.is_drill() { DRILL_MAGIC } else { MAGIC });
         out.put_u16_le(VERSION);
@@ -231,11 +234,16 @@ impl Identity {
         if self.shape.is_recorded {
             out.put_slice(&IS_RECORDED);
         }
+        if let Some(challenge) = challenge {
+            out.put_slice(&CHALLENGE);
+            out.put_slice(&challenge);
+        }
         out.put_u32_le(crc32c::crc32c(&out));
         out.freeze()
     }
 
-    pub(crate) fn decode(mut bytes: Bytes) -> Result<Identity, HelloError> {
+    /// Also returns whether the hello has a challenge.
+    pub(crate) fn decode(mut bytes: Bytes) -> Result<(Identity, bool), HelloError> {
         let magic = bytes.split_to(MAGIC.len().min(bytes.len()));
         if bytes.len() < 2 || magic != MAGIC[..] && magic != DRILL_MAGIC[..] {
             return Err(HelloError::Magic);
@@ -252,8 +260,10 @@ impl Identity {
         if crc32c::crc32c_append(begin, &bytes) != expected {
             return Err(HelloError::Damaged);
         }
+        let identity = take(&mut bytes).ok_or(HelloError::Damaged)?;
         // The rest is for the tagged fields of later releases.
-        take(&mut bytes).ok_or(HelloError::Damaged)
+        let tagged = bytes.strip_prefix(&IS_RECORDED).unwrap_or(&bytes);
+        Ok((identity, tagged.starts_with(&CHALLENGE)))
     }
 
     /// Whether its texts fit into a handshake message.
@@ -324,16 +334,16 @@ mod tests {
 
     #[test]
     fn tagged_fields_of_later_releases_are_skipped() {
-        let known = identity(1).encode();
+        let known = identity(1).encode(None);
         let mut longer = [&known[..known.len() - 4], &[1 << 3, 7]].concat();
         longer.extend(crc32c::crc32c(&longer).to_le_bytes());
-        assert_eq!(Identity::decode(longer.into()), Ok(identity(1)));
+        assert_eq!(Identity::decode(longer.into()), Ok((identity(1), false)));
     }
 
     #[test]
     fn a_hello_is_read_back_as_written_and_damage_is_noticed() {
-        let whole = identity(1).encode();
-        assert_eq!(Identity::decode(whole.clone()), Ok(identity(1)));
+        let whole = identity(1).encode(Some([7; 32]));
+        assert_eq!(Identity::decode(whole.clone()), Ok((identity(1), true)));
         for at in 0..whole.len() {
             let mut damaged = whole.to_vec();
             damaged[at] ^= 1;

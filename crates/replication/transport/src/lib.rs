@@ -10,8 +10,9 @@
 //!   different node ids.
 //! - Messages queued on one channel arrive in that order, once, or not at all; nothing is kept for
 //!   a node that is not connected.
-//! - With [`Security`], nodes speak only TLS, and a peer without an accepted certificate receives
-//!   no data.
+//! - With a certificate, nodes speak only TLS, and a peer without an accepted one receives no data.
+//! - With a required [`ClusterSecret`], a peer that does not prove it receives only the hello, and
+//!   the handler never hears of that peer.
 //! - A slow or silent node costs one bounded queue and nothing else: sending never waits.
 //! - Nothing that a peer sends causes a panic here, or makes this node use more memory than the
 //!   limits allow.
@@ -32,6 +33,7 @@ mod node;
 mod outbox;
 mod peers;
 mod pending;
+mod secret;
 mod security;
 #[cfg(test)]
 mod testkit;
@@ -41,4 +43,5 @@ pub use error::{RequestError, SendError};
 pub use frame::Channel;
 pub use hello::{DRILL_SUFFIX, GATEWAY_MIN, Identity, STANDBY_INCARNATION, Shape};
 pub use node::{Handler, Transport};
+pub use secret::ClusterSecret;
 pub use security::Security;

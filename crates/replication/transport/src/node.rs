@@ -23,8 +23,7 @@ use crate::limits::{
     HANDSHAKE_TIMEOUT, HANDSHAKES_MAX, NEW_CONNECTIONS, REDIAL_MIN, REFUSALS_SAID_MAX,
 };
 use crate::peers::{Peers, Presence};
-use crate::security::{self, Security};
-use crate::{RequestError, SendError};
+use crate::{ClusterSecret, RequestError, Security, SendError};
 
 /// Handles what other nodes send. It is called in the order of arrival on each connection. It must
 /// not block, and must not call the transport from [`Handler::connected`] and
@@ -94,7 +93,7 @@ pub(crate) struct Shared {
     pub untried_contacts: AtomicUsize,
     /// The nodes that were found at contact points.
     pub contacted: Mutex<BTreeSet<NodeId>>,
-    pub security: Option<Security>,
+    pub security: Security,
     pub peers: Peers,
     pub addresses: Addresses,
     pub handler: Arc<dyn Handler>,
@@ -107,6 +106,10 @@ impl Shared {
             shape: *self.shape.lock().unwrap_or_else(PoisonError::into_inner),
             ..self.own.clone()
         }
+    }
+
+    pub fn secret(&self) -> Option<&ClusterSecret> {
+        self.security.secret.as_ref()
     }
 
     pub fn tell_refused(&self, refusal: &Refusal) {
@@ -127,14 +130,14 @@ pub struct Transport {
 
 impl Transport {
     /// Starts to listen (if `listener` is given) and to dial the contacts, on the current tokio
-    /// runtime. With `security`, it speaks only TLS.
+    /// runtime.
     ///
     /// # Errors
     /// If the cluster's name or the node's address is too long.
     pub fn start(
         network: Network,
         own: Identity,
-        security: Option<Security>,
+        security: Security,
         listener: Option<Sockets>,
         contacts: &[String],
         handler: Arc<dyn Handler>,
@@ -328,9 +331,10 @@ async fn listen(
 
 async fn accept(shared: &Shared, stream: Stream) -> Result<(Stream, Connection), Refusal> {
     let attempt = async {
-        let mut stream = security::accepted(shared.security.as_ref(), stream).await?;
+        let mut stream = shared.security.accepted(stream).await?;
         let payload = shared.handler.handshake_payload();
-        match handshake::accept(&mut stream, &shared.identity(), &shared.peers, &payload).await {
+        let (own, secret) = (shared.identity(), shared.secret());
+        match handshake::accept(&mut stream, &own, secret, &shared.peers, &payload).await {
             Ok(connection) => Ok((stream, connection)),
             Err(refusal) => {
                 if refusal.is_introduced() {
@@ -433,7 +437,7 @@ mod tests {
             untried_contacts: AtomicUsize::new(0),
             contacted: Mutex::default(),
             own,
-            security: None,
+            security: Security::default(),
             addresses: Addresses::default(),
             handler,
         })
@@ -450,7 +454,7 @@ mod tests {
             node: NodeId(GATEWAY_MIN.0 + gateway),
             ..shared().own.clone()
         };
-        match handshake::dial(&mut stream, &own).await {
+        match handshake::dial(&mut stream, &own, None).await {
             Ok(_) => Some(stream),
             Err(Refusal::Io(_)) => None,
             Err(refusal) => panic!("{refusal}"),

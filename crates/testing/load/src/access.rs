@@ -70,6 +70,9 @@ impl Protected {
             Access::Tokens => tokens(place)?,
         };
         place.set("CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED", "true");
+        // The measurement manages its brokers without credentials.
+        place.set("MANAGEMENT_SERVER_AUTHENTICATION_MODE", "NONE");
+        place.set("ZEEBE_BROKER_CLUSTER_SECRET", "known to all brokers");
         place.set(
             "CAMUNDA_SECURITY_INITIALIZATION_DEFAULTROLES_ADMIN_USERS_0",
             ADMINISTRATOR,

@@ -16,9 +16,6 @@ pub trait ProtectionGate: Debug + Send + Sync {
 
     /// Why a request must be refused until then, if it must. It may wait for a few seconds.
     fn client_refusal(&self, needs_data: bool) -> BoxFuture<'_, Option<String>>;
-
-    /// Whether the management port is open despite authorizations, and no operator has chosen that.
-    fn is_management_open(&self) -> bool;
 }
 
 impl GatewayConfig {

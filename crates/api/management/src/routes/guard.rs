@@ -77,6 +77,8 @@ pub struct RestPort {
     pub bypasses_mtls: bool,
     /// Whether it listens on an address on which the management API does not.
     pub bypasses_address: bool,
+    /// Whether the management port does not serve backups.
+    pub hides_backups: bool,
     /// Whether its clients need neither credentials nor a certificate.
     pub is_open: bool,
 }
@@ -110,7 +112,7 @@ impl RequestFilter for Guard {
         if self
             .hosts
             .as_ref()
-            .is_some_and(|hosts| !hosts.admit(&head.headers))
+            .is_some_and(|hosts| hosts.apply_to(from.ip()) && !hosts.admit(&head.headers))
         {
             let text = "The Host header is not allowed (DNS rebinding protection). Use localhost or an IP address, or add the name to server.allowedHosts";
             return Some(refuse(head, StatusCode::FORBIDDEN, text));
@@ -161,10 +163,9 @@ impl Guard {
             && protection.operators.is_none()
             && !protection.has_mtls
         {
-            let is_guarded = !head.method.is_safe() || matches!(rule, Rule::Standby);
             head.extensions.insert(Anonymous {
                 policy: Arc::clone(&protection.policy),
-                required: is_guarded.then(|| rule.required(&head.method, from)),
+                required: rule.required(&head.method, from),
             });
         }
         let Some(rule) = rule.filter(|_| protection.has_authorizations) else {
@@ -197,13 +198,18 @@ impl Guard {
         from: SocketAddr,
     ) -> Option<Response> {
         let changes = !head.method.is_safe();
-        let is_bypass = match endpoint.is_for_clients() {
-            true => port.bypasses_mtls && port.is_open,
-            false => port.bypasses_mtls || port.bypasses_address,
+        let is_restricted = port.bypasses_mtls || port.bypasses_address;
+        let is_bypass = match endpoint {
+            // Only a test cluster lets its clients set the clock.
+            Endpoint::Clock => port.bypasses_mtls && port.is_open,
+            // A permission is granted on purpose.
+            Endpoint::Backups if self.protection.has_authorizations => false,
+            Endpoint::Backups => is_restricted || port.hides_backups,
+            _ => is_restricted,
         };
-        if changes && is_bypass {
+        if changes && is_bypass && self.protection.exposure.has(endpoint) {
             let text = format!(
-                "The management API is restricted by its address or by client certificates. Use /actuator/{} on the management port",
+                "The management API is restricted by its address, its list of endpoints or client certificates. Use /actuator/{} on the management port",
                 endpoint.name()
             );
             return Some(refuse(head, StatusCode::FORBIDDEN, &text));

@@ -36,7 +36,6 @@ answers! {
         manages_users: bool,
         manages_groups: bool,
         tenants_api_enabled: bool,
-        management_port_open: bool,
         permissions: Vec<OwnPermission>,
         resource_types: Vec<Grantable>,
     }
@@ -143,10 +142,6 @@ pub async fn permissions(asked: Asked, (): ()) -> Result<Json<OwnPermissions>, P
     }
     permissions.retain(|it| !it.resource_ids.is_empty() || !it.resource_property_names.is_empty());
     let external = &asked.gateway.directory.external;
-    let gate = asked.gateway.config.protection.as_ref();
-    let reads_system = rights
-        .ids(ResourceType::System, Permission::Read)
-        .contains(IdSet::WILDCARD);
     Ok(Json(OwnPermissions {
         authorizations_enabled: checks.authorizations,
         multi_tenancy_enabled: checks.tenants,
@@ -154,7 +149,6 @@ pub async fn permissions(asked: Asked, (): ()) -> Result<Json<OwnPermissions>, P
         manages_users: external.users != IdSet::All,
         manages_groups: !external.groups,
         tenants_api_enabled: asked.gateway.config.tenants_api,
-        management_port_open: reads_system && gate.is_some_and(|it| it.is_management_open()),
         permissions,
         resource_types,
     }))

@@ -48,13 +48,13 @@ pub(super) const PROPERTIES: &[Property] = &[
     ),
     key(
         "management.server.address",
-        "0.0.0.0",
-        "Address that the management API listens on.",
+        "",
+        "Address that the management API listens on. If not given, all addresses if the port requires credentials, otherwise 127.0.0.1.",
     ),
     key(
         "management.server.authentication.mode",
         "NONE",
-        "BASIC makes the management API require credentials, except for health probes and metrics. PERMISSIONS requires them only for changes, from users and clients of the cluster. A new cluster with authorizations does so unless NONE is set explicitly. Set it on every broker and gateway.",
+        "With sign-in, the management API requires the credentials of a user or client, except for health probes and metrics, unless NONE is set explicitly, outside the distributed file. PERMISSIONS requires them only for changes. BASIC requires those of an operator, also without sign-in. Set it on every broker and gateway.",
     ),
     list(secret(
         "management.server.authentication.basic.users",
@@ -92,13 +92,13 @@ pub(super) const PROPERTIES: &[Property] = &[
     ),
     key(
         "server.address",
-        "0.0.0.0",
-        "Address that the REST API listens on.",
+        "",
+        "Address that the REST API listens on. If not given, all addresses if the port requires credentials, otherwise 127.0.0.1.",
     ),
     list(key(
         "server.allowedHosts",
         "",
-        "Host names that the REST API and the management API accept besides localhost and IP addresses, such as skep.example.com or *.example.com; * for all. If not given, only loopback listeners without TLS check the Host header.",
+        "Host names that the REST API and the management API accept besides localhost and IP addresses, such as skep.example.com or *.example.com; * for all. If not given, the Host header is checked only on loopback connections without TLS.",
     )),
     list(key(
         "server.trustedProxies",

@@ -224,10 +224,10 @@ fn partitions_are_spread_as_zeebe_spreads_them() {
 fn contacts_have_the_usual_port_unless_they_say_another() {
     let internal = config("", &THREE).unwrap().cluster.internal.unwrap();
     assert_eq!(internal.contacts, ["one:26502", "two:1", "[::1]:26502"]);
-    assert_eq!(internal.address.to_string(), "0.0.0.0:26502");
+    assert_eq!(internal.address.to_string(), "127.0.0.1:26502");
     assert_eq!(internal.advertised_host, "127.0.0.1");
     let mut wrong = THREE;
-    assert!(internal.tls.is_none());
+    assert!(internal.membership.tls.is_none());
     let without_key = THREE.into_iter().chain([
         ("ZEEBE_BROKER_NETWORK_SECURITY_ENABLED", "true"),
         (
@@ -261,7 +261,7 @@ fn standalone_gateway_has_its_own_configuration_keys() {
     let gateway = GatewayConfig::from_source(&source("", &environment)).unwrap();
     assert_eq!(gateway.contacts, ["one:26502", "two:7"]);
     assert_eq!(gateway.clients.address.port(), 7500);
-    let among_nodes = gateway.tls.unwrap();
+    let among_nodes = gateway.membership.tls.unwrap();
     assert_eq!(among_nodes.certificate_chain.to_str(), Some("node.pem"));
     assert!(gateway.clients.tls.is_none());
     assert_eq!(gateway.clients.request_timeout, Duration::from_secs(3));

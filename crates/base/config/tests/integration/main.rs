@@ -9,6 +9,7 @@ mod global_listeners;
 mod kafka;
 mod keeper;
 mod keys;
+mod listen;
 mod newer_names;
 mod protection;
 mod reference;

@@ -215,7 +215,13 @@ fn camundas_oidc_and_cluster_tls_are_read() {
     );
     let tls = "zeebe.broker.gateway.enable=false @enabled=true @certificate-chain-path=file:/a @certificate-private-key-path=b";
     let tls = tls.replace('@', "camunda.security.transport-layer-security.cluster.");
-    let read = broker(&tls).cluster.internal.unwrap().tls.unwrap();
+    let read = broker(&tls)
+        .cluster
+        .internal
+        .unwrap()
+        .membership
+        .tls
+        .unwrap();
     assert_eq!(read.certificate_chain.to_str(), Some("/a"));
     refused(
         &format!("{tls} zeebe.gateway.cluster.security.client-authorities-path=c"),
@@ -290,6 +296,12 @@ fn server_port_is_shared_only_where_it_bypasses_nothing() {
             Shared,
             "127.0.0.1:9700",
             8080,
+        ),
+        (
+            "server.address=0.0.0.0",
+            SharingRefused,
+            "127.0.0.1:9600",
+            9700,
         ),
         (
             "server.address=127.0.0.1 management.server.address=192.0.2.1",

@@ -26,7 +26,7 @@ pub struct Protection {
     /// Those of standalone gateways, which may guard brokers in a private network.
     #[prost(uint32, tag = "2")]
     pub gateways: u32,
-    /// Whether authorizations cover all changes on the management port. It is never reset.
+    /// Whether releases up to 0.3 require permissions on the management port. Later ones always do.
     #[prost(bool, tag = "3")]
     pub covers_management: bool,
     /// The number of the directory's versions that have changed only this record.

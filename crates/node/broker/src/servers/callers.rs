@@ -23,11 +23,14 @@ impl Callers for OfGateway {
         let Required {
             resource_type,
             permission,
+            is_diagnostic,
             from,
         } = required;
-        Box::pin(
-            self.0
-                .require(headers, Client::at(from), resource_type, permission),
-        )
+        Box::pin(self.0.require(
+            headers,
+            Client::at(from),
+            (resource_type, permission),
+            is_diagnostic,
+        ))
     }
 }

@@ -2,7 +2,9 @@
 
 use std::net::SocketAddr;
 
-use skep_config::{Access, AuthenticationConfig, GatewayListenConfig, ManagementConfig, TlsConfig};
+use skep_config::{
+    AuthenticationConfig, GatewayListenConfig, ManagementConfig, MembershipConfig, TlsConfig,
+};
 use tracing::{info, warn};
 
 /// Logs a port with its protection.
@@ -12,15 +14,29 @@ pub fn port(
     tls: Option<&TlsConfig>,
     authentication: Option<&AuthenticationConfig>,
 ) {
-    let tls = match tls {
-        None => "off",
-        Some(tls) if tls.is_mutual() => "mutual",
-        Some(_) => "on",
-    };
     let authentication = match authentication {
         None => "none",
         Some(AuthenticationConfig::Basic(_)) => "basic",
         Some(AuthenticationConfig::Oidc(_)) => "oidc",
+    };
+    log(name, address, tls, authentication);
+}
+
+/// Logs the internal port with its protection.
+pub fn internal(address: SocketAddr, config: &MembershipConfig) {
+    let authentication = match (config.secrets.is_empty(), config.trusts_network) {
+        (true, _) => "none",
+        (false, true) => "optional",
+        (false, false) => "secret",
+    };
+    log("internal API", address, config.tls.as_ref(), authentication);
+}
+
+fn log(name: &str, address: SocketAddr, tls: Option<&TlsConfig>, authentication: &str) {
+    let tls = match tls {
+        None => "off",
+        Some(tls) if tls.is_mutual() => "mutual",
+        Some(_) => "on",
     };
     info!(%address, %tls, %authentication, "listening: {name}");
 }
@@ -49,28 +65,22 @@ pub fn management(
     config: &ManagementConfig,
     (address, tls): (SocketAddr, Option<&TlsConfig>),
     with_rest: bool,
-    needs_permissions: bool,
+    has_sign_in: bool,
 ) {
     let name = if with_rest {
         "management API and REST API"
     } else {
         "management API"
     };
-    port(name, address, tls, config.authentication.as_ref());
+    match config.authentication.is_none() && has_sign_in {
+        true => log(name, address, tls, "sign-in"),
+        false => port(name, address, tls, config.authentication.as_ref()),
+    }
     if with_rest {
         warn!(%address, "the management API is unprotected on the clients' port: every REST client can delete backups and restore the cluster. Set management.server.port to separate the two");
     }
     let is_protected = config.authentication.is_some() || tls.is_some_and(TlsConfig::is_mutual);
-    if !is_protected && !needs_permissions && !address.ip().to_canonical().is_loopback() {
+    if !is_protected && !has_sign_in && !address.ip().to_canonical().is_loopback() {
         warn!(%address, "the management API is unprotected on a public address: any host that reaches it can delete backups and restore the cluster. Set management.server.authentication.mode=BASIC, or management.server.address=127.0.0.1");
-    }
-}
-
-/// Warns if a REST API without authentication offers backups that the management port hides.
-pub fn open_rest(config: &ManagementConfig, address: SocketAddr) {
-    let is_restricted = config.tls.as_ref().is_some_and(TlsConfig::is_mutual)
-        || config.endpoints.access_if_included("backups") != Access::Unrestricted;
-    if !is_restricted && config.authentication.is_none() {
-        warn!(%address, "the management port's address and list of included endpoints do not apply to the REST API, where any client can take and delete backups. Set management.server.authentication.mode=BASIC");
     }
 }

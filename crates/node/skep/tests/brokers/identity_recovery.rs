@@ -19,6 +19,7 @@ const REFUSED: i32 = 6;
 
 pub fn secure(place: &mut Place) {
     place.serve_rest();
+    place.set("ZEEBE_BROKER_CLUSTER_SECRET", "known to all nodes");
     for (name, value) in [
         ("AUTHENTICATION_METHOD", "basic"),
         ("MULTITENANCY_CHECKSENABLED", "true"),
@@ -310,6 +311,8 @@ fn recovery_refuses_a_configured_password_and_the_reserved_name() {
 #[test]
 fn restored_identity_is_unused_until_it_is_replaced() {
     let mut cluster = Cluster::new(2, 2, 1);
+    // The test reads the status while nobody can sign in.
+    cluster.set("MANAGEMENT_SERVER_AUTHENTICATION_MODE", "PERMISSIONS");
     cluster.places.iter_mut().for_each(secure);
     let mut brokers = cluster.start();
     let (first, second) = (&cluster.places[0], &cluster.places[1]);

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use crate::common::cluster::Cluster;
 use crate::common::orders::{create, deploy, each_once};
 use crate::common::s3::{S3, store_in_s3};
-use crate::common::{Place, Running, SKEP, free_port, repository};
+use crate::common::{Place, free_port, repository};
 use crate::dev::await_health;
 use crate::tour::{clone_of_the_repository, follow, running_in};
 
@@ -120,46 +120,6 @@ fn unusable_otel_variables_only_cause_a_warning() {
         place.set(name, value);
         place.skep(&["backup", "check-store"]);
         assert!(place.start().line("no traces are sent").contains(name));
-    }
-}
-
-#[test]
-fn single_broker_with_sign_in_reports_its_internal_port() {
-    let sign_in = |place: &mut Place, role: &str| {
-        place.set(&format!("{role}_SECURITY_AUTHENTICATION_MODE"), "BASIC");
-        place.set(
-            &format!("{role}_SECURITY_AUTHENTICATION_BASIC_USERS"),
-            "admin:sesame",
-        );
-        place.set("CAMUNDA_BASIC_AUTH_USERNAME", "admin");
-        place.set("CAMUNDA_BASIC_AUTH_PASSWORD", "sesame");
-    };
-    let mut place = Cluster::new(1, 1, 1).places.remove(0);
-    sign_in(&mut place, "ZEEBE_BROKER_GATEWAY");
-    let _broker = place.start();
-    await_health(&place, "internal port");
-    let order = repository().join("examples/order.bpmn");
-    for authenticates in [false, true] {
-        let mut front = Place::without_store(1);
-        let port = front
-            .variable("ZEEBE_BROKER_GATEWAY_NETWORK_PORT")
-            .to_owned();
-        front.set("ZEEBE_GATEWAY_NETWORK_PORT", &port);
-        front.set("ZEEBE_GATEWAY_NETWORK_HOST", "127.0.0.1");
-        front.set(
-            "ZEEBE_GATEWAY_CLUSTER_INITIALCONTACTPOINTS",
-            place.variable("ZEEBE_BROKER_CLUSTER_INITIALCONTACTPOINTS"),
-        );
-        match authenticates {
-            true => sign_in(&mut front, "ZEEBE_GATEWAY"),
-            false => front.set("CAMUNDA_SECURITY_AUTHENTICATION_METHOD", "none"),
-        }
-        let _gateway =
-            Running::spawn_until(front.command(SKEP).arg("gateway"), "gateway is running");
-        let deploy = ["deploy", order.to_str().unwrap()];
-        // Both have worked with 0.2.0.
-        let text = front.insist(&deploy);
-        assert!(text.contains("version 1"), "{text}");
     }
 }
 

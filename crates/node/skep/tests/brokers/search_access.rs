@@ -17,6 +17,7 @@ pub const PASSWORD: &str = "clover-honey";
 
 /// Switches all checks on, with the administrator `root`.
 pub fn with_checks(place: &mut Place) {
+    place.set("ZEEBE_BROKER_CLUSTER_SECRET", "known to all nodes");
     for (name, value) in [
         ("AUTHENTICATION_METHOD", "basic"),
         ("MULTITENANCY_CHECKSENABLED", "true"),

@@ -1,7 +1,9 @@
 //! Brokers with TLS and authenticated clients.
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
+mod defaults;
 mod management;
+mod membership;
 mod overlooked;
 mod sign_in;
 
@@ -139,10 +141,10 @@ fn command_line_works_with_tls_and_authentication() {
     let broker = open.start();
     assert_eq!(request(rest, "DELETE", "/v2/backups/runtime/1", "").0, 403);
     broker.kill();
-    // Clients with credentials keep their backups, but get no operation of operators.
+    // Without authorizations, clients with credentials get no operation of operators.
     let rest = place.serve_rest();
     let broker = place.start();
-    assert_eq!(request(rest, "DELETE", "/v2/backups/runtime/1", "").0, 401);
+    assert_eq!(request(rest, "DELETE", "/v2/backups/runtime/1", "").0, 403);
     assert_eq!(request(rest, "POST", "/v2/exporting/pause", "").0, 403);
     let (code, text) = place.fails(&["status"]);
     assert_eq!(code, 4, "{text}");

@@ -155,7 +155,7 @@ async fn node_at(at: &str, node: u32, life: u64, contacts: &[&str]) -> Node {
     let transport = Transport::start(
         skep_tls::Network::Tcp,
         own,
-        None,
+        skep_transport::Security::default(),
         Some(listener.into()),
         &contacts,
         notes.clone(),
@@ -361,7 +361,7 @@ async fn gateway_connects_to_brokers_of_any_cluster_shape() {
     let transport = Transport::start(
         skep_tls::Network::Tcp,
         gateway,
-        None,
+        skep_transport::Security::default(),
         None,
         &contacts,
         notes.clone(),
@@ -405,7 +405,7 @@ async fn hello_of(change: impl FnOnce(&mut Identity)) -> Vec<u8> {
     let _dialler = Transport::start(
         skep_tls::Network::Tcp,
         identity,
-        None,
+        skep_transport::Security::default(),
         Some(own.into()),
         &[there],
         notes,

@@ -91,7 +91,7 @@ async fn node(number: u32, security: Security, contacts: &[String]) -> Node {
     let transport = Transport::start(
         skep_tls::Network::Tcp,
         own,
-        Some(security),
+        security,
         Some(listener.into()),
         contacts,
         handler,

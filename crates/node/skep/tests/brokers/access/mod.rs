@@ -33,6 +33,8 @@ fn secured(mut place: Place) -> (Place, Api) {
     ] {
         place.set(&format!("CAMUNDA_SECURITY_{name}"), value);
     }
+    // Some tests mix such nodes with open ones.
+    place.set("ZEEBE_BROKER_CLUSTER_TRUSTNETWORK", "true");
     let api = Api(place.serve_rest());
     (place, api)
 }

@@ -1,4 +1,4 @@
-//! Access checks outlast their settings, and authorizations cover the management port.
+//! Access checks outlast their settings, and sign-in covers the management port.
 
 use super::{ANONYMOUS, Api, PASSWORD, eventually, gateway_of, secured};
 use crate::common::cluster::{Cluster, begin};
@@ -81,11 +81,11 @@ fn restored_cluster_keeps_its_checks_and_closed_port() {
         [ANONYMOUS, "ann", "admin"].map(|user| change(&place, user)),
         [401, 403, 204]
     );
-    assert_eq!(place.get("/actuator/backups").0, 200);
+    assert_eq!(place.get("/actuator/backups").0, 401);
 }
 
 #[test]
-fn upgraded_cluster_reports_its_open_port_until_a_choice() {
+fn upgraded_cluster_opens_its_port_only_by_a_choice() {
     let (mut place, api) = secured(Place::without_store(1));
     place.set(LEVEL, "3");
     let broker = place.start();
@@ -93,23 +93,22 @@ fn upgraded_cluster_reports_its_open_port_until_a_choice() {
     broker.stop();
     place.unset(LEVEL);
     assert_exits_without(&place, "CAMUNDA_SECURITY", "authentication.method");
-    for (mode, status, is_reported) in [
-        (None, 204, true),
-        (Some("NONE"), 204, false),
-        (None, 204, true),
-        (Some("PERMISSIONS"), 401, false),
-        (None, 401, false),
+    for (mode, changing, reading) in [
+        (None, 401, 401),
+        (Some("NONE"), 204, 200),
+        (Some("PERMISSIONS"), 401, 200),
+        (None, 401, 401),
     ] {
         match mode {
             Some(mode) => place.set(MODE, mode),
             None => place.unset(MODE),
         }
         let _broker = place.start();
-        assert_eq!(change(&place, ANONYMOUS), status, "{mode:?}");
-        let (status, health) = place.get("/actuator/health/readiness");
-        assert_eq!((status, health.contains(MODE)), (200, is_reported));
-        let own = api.admin("GET /v2/authentication/me/permissions", "");
-        assert_eq!(own["managementPortOpen"], is_reported);
+        assert_eq!(change(&place, ANONYMOUS), changing, "{mode:?}");
+        assert_eq!(place.get("/actuator/partitions").0, reading, "{mode:?}");
+        for path in ["/actuator/health/readiness", "/actuator/prometheus"] {
+            assert_eq!(place.get(path).0, 200, "{mode:?} {path}");
+        }
     }
 }
 

@@ -57,7 +57,8 @@ fn documents_exist_only_for_the_tenants_of_their_uploader() {
         check(api, user, "DELETE", "a", 404);
     }
     assert_eq!(upload(api, "neither", "a", "lost").0, 403);
-    assert_eq!(upload(api, "both", "a", "taken").0, 409);
+    assert_eq!(upload(api, "both", "b", "whose").0, 400);
+    assert_eq!(upload(api, "both", "a&tenantId=south", "taken").0, 409);
     assert_eq!(upload(api, "north", "a", "of north").0, 201);
     assert_eq!(check(api, "north", "GET", "a", 200), "of north");
     assert_eq!(check(api, "both", "GET", &by_hash, 200), "of south");
@@ -68,10 +69,19 @@ fn documents_exist_only_for_the_tenants_of_their_uploader() {
     assert_eq!(upload(api, "both", "a&tenantId=north", "of south").0, 201);
     check(api, "north", "DELETE", "a", 204);
     assert_eq!(check(api, "south", "GET", "a", 200), "of south");
+
+    // A default role makes its holders members of the default tenant.
+    for user in ["north", "south"] {
+        api.admin(&format!("PUT /v2/roles/connectors/users/{user}"), "");
+    }
+    assert_eq!(upload(api, "south", "c", "of south").0, 201);
+    check(api, "north", "GET", "c", 404);
+    check(api, "north", "DELETE", "c", 404);
+    assert_eq!(check(api, "south", "GET", "c", 200), "of south");
 }
 
 #[test]
-fn documents_from_level_3_can_require_their_hash() {
+fn documents_from_level_3_require_their_hash() {
     const MAX_LEVEL: &str = "ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL";
     let (mut place, api) = secured(Place::without_store(1));
     place.set(MAX_LEVEL, "3");
@@ -79,11 +89,10 @@ fn documents_from_level_3_can_require_their_hash() {
     create_users(api);
     assert_eq!(upload(api, "south", "a&tenantId=south", "old").0, 503);
     let hash = text(&upload(api, "south", "a", "old").1["contentHash"]);
-    assert_eq!(check(api, "south", "GET", "a", 200), "old");
+    check(api, "north", "GET", "a", 400);
     assert_eq!(broker.stop(), Some(0));
 
     place.unset(MAX_LEVEL);
-    place.set("ZEEBE_BROKER_DOCUMENTS_REQUIREHASHWITHOUTTENANT", "true");
     let _broker = place.start();
     await_latest(&place);
     crate::common::cluster::await_ready(&place);

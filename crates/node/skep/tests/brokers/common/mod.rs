@@ -20,6 +20,9 @@ use std::process::{Child, Command, Output, Stdio};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+
 /// Reached only by a program that hangs; not part of any measurement.
 pub const TIMEOUT: Duration = Duration::from_secs(120);
 /// Interval between two checks.
@@ -237,12 +240,30 @@ impl Place {
 
     /// Sends a request to the management API; returns status and body.
     pub fn ask(&self, method: &str, path: &str, body: &str) -> (u16, String) {
-        request(self.management_port, method, path, body)
+        self.try_ask(method, path, body).unwrap()
+    }
+
+    /// Sends the credentials that `skep` would.
+    fn try_ask(&self, method: &str, path: &str, body: &str) -> std::io::Result<(u16, String)> {
+        let mut header = String::new();
+        if self
+            .variables
+            .iter()
+            .any(|(name, _)| name == "SKEP_MANAGEMENT_USERNAME")
+        {
+            let pair =
+                ["USERNAME", "PASSWORD"].map(|it| self.variable(&format!("SKEP_MANAGEMENT_{it}")));
+            header = format!(
+                "authorization: Basic {}\r\n",
+                BASE64_STANDARD.encode(pair.join(":"))
+            );
+        }
+        send(self.management_port, (method, path), &header, body)
     }
 
     /// Like [`Place::get`], but the broker may not be running.
     pub fn try_get(&self, path: &str) -> std::io::Result<(u16, String)> {
-        try_request(self.management_port, "GET", path, "")
+        self.try_ask("GET", path, "")
     }
 
     /// Deletes the data directory.
@@ -264,11 +285,23 @@ pub fn try_request(
     path: &str,
     body: &str,
 ) -> std::io::Result<(u16, String)> {
+    send(port, (method, path), "", body)
+}
+
+fn send(
+    port: u16,
+    (method, path): (&str, &str),
+    headers: &str,
+    body: &str,
+) -> std::io::Result<(u16, String)> {
     let mut connection = TcpStream::connect(("127.0.0.1", port))?;
     let head = format!(
         "{method} {path} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\ncontent-type: application/json\r\n"
     );
-    let request = format!("{head}content-length: {}\r\n\r\n{body}", body.len());
+    let request = format!(
+        "{head}{headers}content-length: {}\r\n\r\n{body}",
+        body.len()
+    );
     connection.write_all(request.as_bytes())?;
     let mut answer = String::new();
     connection.read_to_string(&mut answer)?;

@@ -5,13 +5,13 @@ use std::net::TcpStream;
 
 use crate::common::{Place, Running, SKEP, free_port};
 
-const LOCAL: &str = "host: localhost";
+pub const LOCAL: &str = "host: localhost";
 /// `admin:sesame`.
-const OPERATOR: &str = "host: localhost|authorization: Basic YWRtaW46c2VzYW1l";
+pub const OPERATOR: &str = "host: localhost|authorization: Basic YWRtaW46c2VzYW1l";
 
 /// Sends requests, with headers separated by `|`, and compares their statuses.
 #[track_caller]
-fn expect(address: (&str, u16), requests: &[(&str, &str, u16)]) {
+pub fn expect(address: (&str, u16), requests: &[(&str, &str, u16)]) {
     for (request, headers, status) in requests {
         let mut stream = TcpStream::connect(address).unwrap();
         let lines = headers.replace('|', "\r\n");
@@ -26,7 +26,7 @@ fn expect(address: (&str, u16), requests: &[(&str, &str, u16)]) {
     }
 }
 
-fn management(place: &Place) -> (&'static str, u16) {
+pub fn management(place: &Place) -> (&'static str, u16) {
     (
         "127.0.0.1",
         place.variable("MANAGEMENT_SERVER_PORT").parse().unwrap(),
@@ -240,7 +240,7 @@ fn a_shared_port_bypasses_no_exclusion_and_no_authentication() {
             ("GET /actuator/loggers", OPERATOR, 404),
         ],
     );
-    expect((HOST, 9600), &[("GET /actuator/loggers", LOCAL, 200)]);
+    expect((HOST, 9600), &[("GET /actuator/loggers", LOCAL, 401)]);
 }
 
 #[test]

@@ -17,6 +17,8 @@ fn secured(mut site: Cluster) -> Cluster {
         with_checks(place);
         place.serve_rest();
     }
+    // The tests read the status while nobody can sign in.
+    site.set("MANAGEMENT_SERVER_AUTHENTICATION_MODE", "PERMISSIONS");
     for (name, value) in [
         ("USERS_1_USERNAME", "ann"),
         ("USERS_1_PASSWORD", PASSWORD),

@@ -25,13 +25,17 @@ fn promotion_needs_a_permission_and_a_confirmation() {
     let mut new = standby_of(&old, 1, 1);
     for site in [&mut old, &mut new] {
         with_checks(&mut site.places[0]);
-        site.set("CAMUNDA_BASIC_AUTH_USERNAME", "root");
-        site.set("CAMUNDA_BASIC_AUTH_PASSWORD", PASSWORD);
+        for prefix in ["CAMUNDA_BASIC_AUTH", "SKEP_MANAGEMENT"] {
+            site.set(&format!("{prefix}_USERNAME"), "root");
+            site.set(&format!("{prefix}_PASSWORD"), PASSWORD);
+        }
     }
     let _old = old.start();
     old.places[0].insist(&["status"]);
     let _new = start_standby(&new);
     let place = &mut new.places[0];
+    place.unset("SKEP_MANAGEMENT_USERNAME");
+    place.unset("SKEP_MANAGEMENT_PASSWORD");
     let status = place.insist(&["status"]);
     assert!(status.contains("Role: standby"), "{status}");
     for change in ["promote", "switchover", "rejoin"] {
