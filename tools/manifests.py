@@ -24,6 +24,7 @@ ALLOWED = {"matchLabels": {"skep-management": "allowed"}}
 PLAIN: Values = {
     "fullnameOverride": "skep",
     "global": {"zeebeClusterName": "zeebe-cluster"},
+    "clusterSecret": {"existingSecret": "skep-cluster"},
     "orchestration": {
         "pvcName": "data",
         "qualifiedHostNames": False,
@@ -58,6 +59,8 @@ HEADERS = {
 # Set the bucket here or in an overlay, and restart the pods after a change. Further settings:
 # Client authentication, for brokers and gateways alike. The users belong in the optional Secret skep-clients: see docs/guides/sign-in.md.
 #   CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+# Also admits nodes without the Secret skep-cluster, while they are being upgraded (docs/guides/security.md).
+#   ZEEBE_BROKER_CLUSTER_TRUSTNETWORK: "true"
 # The addresses of the ingress controller (docs/guides/sign-in.md).
 #   SERVER_TRUSTEDPROXIES: 10.1.0.0/24
 # Inter-node mTLS (docs/guides/security.md): mount a Secret with these three files at /tls in brokers and gateways. The certificate must name
@@ -198,7 +201,7 @@ TIME = r"[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]+)?(Z|[+-]
 TYPES: dict[str, Values] = {
     "clusterSize|partitionCount|replicationFactor|grpcPort|restPort": number(1),
     "spareBrokers|replicas|managementPort": number(0),
-    "embeddedGateway|unprotectedApi|preferUsernameClaim|(authorizations|checks|api).enabled": SWITCH,
+    "backup.continuous|embeddedGateway|unprotectedApi|preferUsernameClaim|(authorizations|checks|api).enabled": SWITCH,
     "minAvailable|maxUnavailable": {"type": ["integer", "string", "null"]},
     "resources|SecurityContext|labels|annotations": MAP,
     "extraConfiguration": {

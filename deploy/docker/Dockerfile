@@ -19,18 +19,16 @@ RUN apt-get update \
     && useradd --system --uid 1000 --home-dir /usr/local/skep skep \
     && mkdir -p /usr/local/skep/data \
     && chown skep:0 /usr/local/skep/data \
-    && chmod g+w /usr/local/skep/data
+    && chmod 770 /usr/local/skep/data
 COPY --from=build /out /usr/local/skep
 # If the base is too old for the program, the build fails here.
-RUN /usr/local/skep/bin/skep --version \
-    && sed -i 's/onEmptyStart: report$/onEmptyStart: wait/' /usr/local/skep/config/application.yaml
+RUN /usr/local/skep/bin/skep --version
 WORKDIR /usr/local/skep
 USER 1000
 ENV PATH="/usr/local/skep/bin:${PATH}" \
     ZEEBE_BROKER_DATA_DIRECTORY=/usr/local/skep/data
-# Brokers without data wait for a restore if the store has backups; 'skep cluster accept-empty' starts anew.
-# This default also holds beside a mounted configuration file, unless that has the key.
-ENV SKEP_DEFAULT_ON_EMPTY_START=wait
+# The container's loopback is unreachable, so publishing a port is what opens it. Any configured address overrides this.
+ENV SKEP_DEFAULT_ADDRESS=0.0.0.0
 # The command 'healthcheck' tests readiness. It is no default HEALTHCHECK: Swarm would kill a restore, or a broker
 # that waits for a quorum.
 # Clients, by gRPC and REST; other brokers; management.

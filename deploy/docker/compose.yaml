@@ -1,6 +1,7 @@
 # Three brokers on one machine, every partition on all three, with an S3 server for their backups:
 #   docker build --file deploy/docker/Dockerfile --tag skep .
 #   export SKEP_MANAGEMENT_USERNAME=admin SKEP_MANAGEMENT_PASSWORD=$(openssl rand -hex 24)
+#   export ZEEBE_BROKER_CLUSTER_SECRET=$(openssl rand -hex 32)
 #   docker compose --file deploy/docker/compose.yaml up
 # Clients connect to 127.0.0.1:26500. Backups: skep backup take 1 --management http://127.0.0.1:9600
 # To restore: docker compose down, remove the volumes data-0 to data-2, and
@@ -20,6 +21,7 @@ x-broker: &broker
     ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT: "3"
     ZEEBE_BROKER_CLUSTER_REPLICATIONFACTOR: "3"
     ZEEBE_BROKER_CLUSTER_INITIALCONTACTPOINTS: broker-0:26502,broker-1:26502,broker-2:26502
+    ZEEBE_BROKER_CLUSTER_SECRET: ${ZEEBE_BROKER_CLUSTER_SECRET:?choose a secret for the brokers}
     ZEEBE_BROKER_DATA_BACKUP_STORE: S3
     ZEEBE_BROKER_DATA_BACKUP_S3_BUCKETNAME: backups
     ZEEBE_BROKER_DATA_BACKUP_S3_ENDPOINT: http://s3:7070
@@ -27,8 +29,6 @@ x-broker: &broker
     ZEEBE_BROKER_DATA_BACKUP_S3_ACCESSKEY: skep
     ZEEBE_BROKER_DATA_BACKUP_S3_SECRETKEY: ${S3_SECRET:-change-this}
     ZEEBE_BROKER_DATA_BACKUP_S3_FORCEPATHSTYLEACCESS: "true"
-    # Brokers without data wait for a restore if the store has backups; 'skep cluster accept-empty' starts anew.
-    ZEEBE_BROKER_DATA_BACKUP_ONEMPTYSTART: wait
     MANAGEMENT_ENDPOINTS_WEB_EXPOSURE_INCLUDE: "*"
     MANAGEMENT_SERVER_AUTHENTICATION_MODE: BASIC
     MANAGEMENT_SERVER_AUTHENTICATION_BASIC_USERS: "${SKEP_MANAGEMENT_USERNAME:-admin}:${SKEP_MANAGEMENT_PASSWORD:?choose a password for the management API}"

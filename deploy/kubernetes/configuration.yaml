@@ -2,6 +2,8 @@
 # Set the bucket here or in an overlay, and restart the pods after a change. Further settings:
 # Client authentication, for brokers and gateways alike. The users belong in the optional Secret skep-clients: see docs/guides/sign-in.md.
 #   CAMUNDA_SECURITY_AUTHENTICATION_METHOD: basic
+# Also admits nodes without the Secret skep-cluster, while they are being upgraded (docs/guides/security.md).
+#   ZEEBE_BROKER_CLUSTER_TRUSTNETWORK: "true"
 # The addresses of the ingress controller (docs/guides/sign-in.md).
 #   SERVER_TRUSTEDPROXIES: 10.1.0.0/24
 # Inter-node mTLS (docs/guides/security.md): mount a Secret with these three files at /tls in brokers and gateways. The certificate must name

@@ -99,6 +99,13 @@ spec:
                 secretKeyRef:
                   key: users
                   name: skep-management
+            - name: ZEEBE_BROKER_CLUSTER_SECRET
+              valueFrom:
+                secretKeyRef:
+                  key: secret
+                  name: skep-cluster
+            - name: SKEP_DEFAULT_ADDRESS
+              value: 0.0.0.0
           resources:
             limits:
               memory: 512Mi

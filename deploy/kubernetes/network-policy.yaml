@@ -21,7 +21,7 @@ spec:
     - ports:
         - {port: 26500}
         - {port: 8080}
-    # Replication and forwarded requests, which carry no credentials: brokers and gateways only.
+    # Replication and forwarded requests: brokers and gateways only.
     - from:
         - podSelector:
             matchExpressions:

@@ -144,7 +144,7 @@ REFUSED = {
     """
     global: {identity: {auth: {enabled: false}}, image: {tag: 8.5.3}}
     orchestration: {service: {type: LoadBalancer}, podLabels: {app: other}}
-    backup: {store: AZURE}
+    backup: {store: AZURE, continuous: false}
     standby: {enabled: true}
     restore: {backupId: 7, to: now}
     """: [
@@ -216,6 +216,8 @@ REFUSED = {
 
 
 def rendered(values: str, *options: str) -> dict[str, Json]:
+    # A generated secret would differ each time.
+    options += ("--set=clusterSecret.existingSecret=cluster",)
     output = run([HELM, "template", "orders", CHART, "--values=-", *options], text=values)
     return {f"{one['kind']}/{one['metadata']['name']}": one for one in yaml.safe_load_all(output) if one}
 
@@ -265,7 +267,24 @@ class Values(unittest.TestCase):
         self.assertIn("would be replaced by empty ones", namespace.refusal(OF_8_3, "fullnameOverride=other"))
         namespace.delete("statefulsets", "orders-zeebe")
         namespace.deploy(OF_8_3, "zeebe.pvcSize=20Gi")
-        self.assertEqual([name for name in namespace.all("secrets") if "helm" not in name], ["skep-management"])
+        self.assertEqual([name for name in namespace.all("secrets") if "helm" not in name], ["orders-zeebe-cluster", "skep-management"])
+
+    def test_cluster_secret_is_introduced_and_then_kept(self) -> None:
+        namespace = Namespace("secret")
+
+        def is_optional() -> bool:
+            return "TRUSTNETWORK" in str(namespace.get("statefulsets", "orders-zeebe")["spec"])
+
+        namespace.deploy({})
+        secret = namespace.data("secrets", "orders-zeebe-cluster")
+        self.assertFalse(is_optional())
+        # The pods of chart 0.3.0.
+        namespace.kubectl("set", "env", "statefulset/orders-zeebe", "ZEEBE_BROKER_CLUSTER_SECRET-")
+        self.assertIn("run the same upgrade again", namespace.deploy({}))
+        self.assertTrue(is_optional())
+        namespace.deploy({})
+        self.assertFalse(is_optional())
+        self.assertEqual(namespace.data("secrets", "orders-zeebe-cluster"), secret)
 
     def test_values_for_8_9_take_effect_in_the_packaged_chart(self) -> None:
         namespace, packages = Namespace("new"), new_directory()

@@ -1,5 +1,5 @@
 # The values of Skep's chart. Its guide is docs/guides/kubernetes.md.
-# The chart creates no Secret: each existingSecret names one of yours in the release's namespace.
+# Each existingSecret names one of yours in the release's namespace.
 
 global:
   # The image of all containers: REGISTRY/REPOSITORY:TAG. With an empty registry, the nodes must
@@ -22,14 +22,23 @@ management:
   existingSecret: skep-management
   existingSecretKey: users
 
+# The secret by which brokers and gateways prove their membership.
+clusterSecret:
+  # If empty, the chart generates the Secret NAME-cluster. A tool that only renders the chart, such
+  # as Argo CD, needs one of yours, with the output of `openssl rand -hex 32`.
+  existingSecret: ""
+  existingSecretKey: secret
+  # Also admits nodes without a secret. Helm sets it for the one upgrade that introduces the secret.
+  trustNetwork: false
+
 backup:
   # S3, GCS, AZURE or FILESYSTEM. Leave it empty for no backups, or to set the store in `env`.
   store: ""
-  # Archives the log, for point-in-time recovery and a standby.
-  continuous: false
+  # Archives the log, for point-in-time recovery and a standby. On unless it is false.
+  continuous: null
   # An interval such as PT1H, or a cron expression with six fields.
   schedule: ""
-  # Without a rule, all backups are kept. Example: {window: P2D, daily: 30, monthly: 12}
+  # Without a rule, restore points last 30 days. Example: {window: P2D, daily: 30, monthly: 12}
   retention: {}
   s3:
     bucketName: ""
@@ -104,7 +113,7 @@ scaledTo: ""
 # it may repeat Zeebe's keys.
 unrelatedToZeebe: false
 
-# Admits only brokers and gateways to the internal port, whose requests carry no credentials.
+# Admits only brokers and gateways to the internal port.
 networkPolicy:
   enabled: true
   # The peers that may reach the management API and the metrics; all if empty.

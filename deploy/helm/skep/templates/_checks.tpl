@@ -113,7 +113,7 @@
     {{- if $value }}{{ $problems = append $problems (printf "%s needs a backup store: set backup.store" $name) }}{{ end -}}
   {{- end -}}
 {{- end -}}
-{{- if and $v.standby.enabled (not (or $backup.continuous $b.envFrom (pick $b.own "zeebebrokerdatabackupcontinuous" "camundadataprimarystoragebackupcontinuous"))) -}}
+{{- if and $v.standby.enabled (eq (toString $backup.continuous) "false") -}}
   {{- $problems = append $problems "standby.enabled needs backup.continuous, on both sites" -}}
 {{- end -}}
 {{- if and $v.restore.backupId $v.restore.to -}}
@@ -197,6 +197,7 @@
   "serverport" (list "8080" "remove it; the pods' ports are fixed")
   "managementserverport" (list "9600" "remove it; the pods' ports are fixed")
   "managementserverauthenticationmode managementserverauthenticationbasicusers" (list "BASIC" "remove it, and set management.existingSecret")
+  "zeebebrokerclustersecret zeebegatewayclustersecret" (list "" "remove it, and set clusterSecret.existingSecret")
   "zeebebrokerdrill" (list (toString $v.drill) "remove it, and set drill")
   "zeebebrokerstandbyenabled" (list (toString $v.standby.enabled) "remove it, and set standby.enabled") -}}
   {{- range splitList " " $names }}{{ $_ := set $fixed . $rule }}{{ end -}}

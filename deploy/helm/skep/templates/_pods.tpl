@@ -174,6 +174,12 @@ env:
     {{- $users := dict "name" $v.management.existingSecret "key" $v.management.existingSecretKey }}
     {{- $env = append $env (dict "name" "MANAGEMENT_SERVER_AUTHENTICATION_MODE" "value" "BASIC") }}
     {{- $env = append $env (dict "name" "MANAGEMENT_SERVER_AUTHENTICATION_BASIC_USERS" "valueFrom" (dict "secretKeyRef" $users)) }}
+    {{- $cluster := dict "name" ($v.clusterSecret.existingSecret | default (print $s.name "-cluster")) "key" $v.clusterSecret.existingSecretKey }}
+    {{- $env = append $env (dict "name" "ZEEBE_BROKER_CLUSTER_SECRET" "valueFrom" (dict "secretKeyRef" $cluster)) }}
+    {{- if or $v.clusterSecret.trustNetwork $s.introducesSecret }}
+      {{- $env = append $env (dict "name" "ZEEBE_BROKER_CLUSTER_TRUSTNETWORK" "value" "true") }}
+    {{- end }}
+    {{- $env = append $env (dict "name" "SKEP_DEFAULT_ADDRESS" "value" "0.0.0.0") }}
   {{- end }}
   {{- if ne $role.logLevel "info" }}{{ $env = append $env (dict "name" "ZEEBE_LOG_LEVEL" "value" $role.logLevel) }}{{ end }}
   {{- with $role.imports }}{{ $env = append $env (dict "name" "SPRING_CONFIG_IMPORT" "value" (join "," .)) }}{{ end }}

@@ -11,7 +11,7 @@
   "DATA_DIRECTORY" "/usr/local/skep/data"
   "DATA_DISK_FREESPACE_PROCESSING" $b.data.disk.freeSpace.processing
   "DATA_BACKUP_STORE" $backup.store
-  "DATA_BACKUP_CONTINUOUS" $backup.continuous
+  "DATA_BACKUP_CONTINUOUS" (ternary (toString $backup.continuous) "" (kindIs "bool" $backup.continuous))
   "DATA_BACKUP_SCHEDULE" $backup.schedule
   "DRILL" $v.drill
   "STANDBY_ENABLED" $v.standby.enabled

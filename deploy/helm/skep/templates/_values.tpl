@@ -12,7 +12,7 @@ Rendering fails with all problems at once.
   {{- range $key, $value := deepCopy $shared }}{{ $_ := set $tree.zeebeGateway $key $value }}{{ end -}}
   {{- $s := dict "tree" $tree "global" $tree.global "brokers" $tree.orchestration "gateways" $tree.zeebeGateway "camunda" (.Files.Get "files/camunda.yaml" | fromYaml) "given" dict "problems" list "unused" list "warnings" list "unknown" list -}}
   {{- $_ := set . "skep" $s -}}
-  {{- $own := omit .Values "global" "fullnameOverride" "management" "backup" "restore" "drill" "standby" "scaledTo" "unrelatedToZeebe" "networkPolicy" "prometheusServiceMonitor" "prometheusRule" "grafanaDashboard" -}}
+  {{- $own := omit .Values "global" "fullnameOverride" "management" "clusterSecret" "backup" "restore" "drill" "standby" "scaledTo" "unrelatedToZeebe" "networkPolicy" "prometheusServiceMonitor" "prometheusRule" "grafanaDashboard" -}}
   {{- range $key, $value := set $own "global" (omit .Values.global "image") -}}
     {{- include "skep.read" (list $ $key $value) -}}
   {{- end -}}
@@ -211,6 +211,10 @@ and the brokers may be running.
 {{- if and $v.restore.dryRun (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "") -}}
   {{- $_ := set $s "pods" (lookup "apps/v1" "StatefulSet" .Release.Namespace $s.name | dig "spec" "replicas" 0 | min $s.pods | int) -}}
 {{- end -}}
+
+{{- /* Pods from before the secret must be able to connect until they are replaced. */ -}}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $s.name -}}
+{{- $_ := set $s "introducesSecret" (and (not (empty $running)) (not (contains "ZEEBE_BROKER_CLUSTER_SECRET" (toJson $running.spec)))) -}}
 
 {{- range list $b $g }}{{ include "skep.deriveRole" (list $ .) }}{{ end -}}
 {{- end -}}

@@ -18,7 +18,7 @@ spec:
         {{- range $s.roles }}{{ range .sidecars }}{{ range .ports }}
         - {port: {{ int .containerPort }}, protocol: {{ .protocol | default "TCP" }}}
         {{- end }}{{ end }}{{ end }}
-    # Replication and forwarded requests, which carry no credentials: brokers and gateways only.
+    # Replication and forwarded requests: brokers and gateways only.
     - from:
         - podSelector:
             matchExpressions:

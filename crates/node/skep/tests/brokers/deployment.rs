@@ -12,7 +12,8 @@ use skep_admin::conditions::Kind;
 use skep_config::properties::PROPERTIES;
 
 /// Variables that `skep` itself and the S3 server of the compose file use.
-const OTHERS: [&str; 12] = [
+const OTHERS: [&str; 13] = [
+    "SKEP_DEFAULT_ADDRESS",
     "SKEP_COMMIT",
     "SKEP_MANAGEMENT_USERNAME",
     "SKEP_MANAGEMENT_PASSWORD",
@@ -185,7 +186,7 @@ fn brokers_are_started_again_and_given_time_to_stop() {
 }
 
 #[test]
-fn the_systemd_unit_needs_a_management_password() {
+fn the_systemd_unit_serves_only_its_machine() {
     let text = fs::read_to_string(repository().join("deploy/systemd/broker.env")).unwrap();
     let read = |text: &str| {
         let lines = text.lines().filter(|line| !line.starts_with('#'));
@@ -193,10 +194,10 @@ fn the_systemd_unit_needs_a_management_password() {
         let variables = pairs.map(|(name, value)| (name.to_owned(), value.to_owned()));
         skep_config::BrokerConfig::from_source(&skep_config::Source::new("", "", variables)?)
     };
-    let error = read(&text).unwrap_err().to_string();
-    assert!(error.contains("AUTHENTICATION_BASIC_USERS"), "{error}");
-    let config = read(&text.replace("_USERS=", "_USERS=admin:sesame")).unwrap();
-    assert!(config.management.authentication.is_some());
+    let config = read(&text).unwrap();
+    for address in [config.management.address, config.gateway.unwrap().address] {
+        assert!(address.ip().is_loopback(), "{address}");
+    }
 }
 
 #[test]
