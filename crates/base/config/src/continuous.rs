@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::source::Origin;
 use crate::{ConfigError, Source, standby};
 
 /// Settings of the continuous backup.
@@ -46,10 +45,10 @@ impl ContinuousConfig {
         };
         let key = "zeebe.broker.data.backup.continuous";
         let (is_on, is_standby) = (source.boolean(key)?, source.boolean(standby::ENABLED)?);
-        if is_standby && !is_on && source.origin(key) == Origin::Environment {
+        if is_standby && !is_on {
             let expected = "true or unset with zeebe.broker.standby.enabled, because a promoted standby continues the log archive";
             return Err(source.wrong(key, &source.text(key)?, expected));
         }
-        Ok((is_on || is_standby).then_some(continuous))
+        Ok(is_on.then_some(continuous))
     }
 }

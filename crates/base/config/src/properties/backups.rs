@@ -96,7 +96,7 @@ pub(super) const PROPERTIES: &[Property] = &[
     key(
         "zeebe.broker.standby.enabled",
         "false",
-        "Whether a broker without data starts as a standby of the cluster in the backup store. Implies the continuous backup. Afterwards the data directory determines the role, so the setting can stay after a promotion.",
+        "Whether a broker without data starts as a standby of the cluster in the backup store. Needs the continuous backup. Afterwards the data directory determines the role, so the setting can stay after a promotion.",
     ),
     key(
         "zeebe.broker.standby.delay",

@@ -8,15 +8,13 @@ fn read(variables: &str) -> Result<BrokerConfig, ConfigError> {
     let variables = variables.split(' ').filter_map(|one| one.split_once('='));
     let variables =
         variables.map(|(name, value)| (format!("ZEEBE_BROKER_{name}"), value.to_owned()));
-    // A file that both sites share, or that of release 0.3.0.
-    let file = "zeebe.broker.data.backup.continuous: false";
-    BrokerConfig::from_source(&Source::new("application.yaml", file, variables)?)
+    BrokerConfig::from_source(&Source::new("application.yaml", "", variables)?)
 }
 
 #[test]
-fn standby_implies_the_continuous_backup_and_heartbeats() {
+fn heartbeats_need_the_continuous_backup() {
     for is_enabled in [false, true] {
-        let config = read(&format!("{STORE} STANDBY_ENABLED={is_enabled}")).unwrap();
+        let config = read(&format!("{STORE} DATA_BACKUP_CONTINUOUS={is_enabled}")).unwrap();
         assert_eq!(config.backup.continuous.is_some(), is_enabled);
         assert_eq!(config.standby.heartbeat_interval.is_some(), is_enabled);
         assert_eq!(config.standby.lease, None);
@@ -32,8 +30,16 @@ fn standby_settings_that_cannot_take_effect_are_refused() {
             "STANDBY_ENABLED=true DATA_BACKUP_CONTINUOUS=false",
             "true or unset",
         ),
-        (STORE, "STANDBY_LEASE=10s", "lease needs the continuous"),
-        (STORE, "STANDBY_DELAY=1h", "delay needs the continuous"),
+        (
+            STORE,
+            "STANDBY_LEASE=10s DATA_BACKUP_CONTINUOUS=false",
+            "lease needs the continuous",
+        ),
+        (
+            STORE,
+            "STANDBY_DELAY=1h DATA_BACKUP_CONTINUOUS=false",
+            "delay needs the continuous",
+        ),
         (STORE, "STANDBY_ENABLED=true STANDBY_LEASE=30", "2s to 1h"),
         (STORE, "STANDBY_ENABLED=true STANDBY_DELAY=60", "1s to 365d"),
     ] {
