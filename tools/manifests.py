@@ -226,7 +226,7 @@ TYPES: dict[str, Values] = {
         manual={"type": "boolean"},
         **{rule: number(0) for rule in ("count", "hourly", "daily", "weekly", "monthly")},
     ),
-    "restore.backupId": {"type": ["integer", "string"], "minimum": 1, "pattern": "^([1-9][0-9]*|latest)?$"},
+    "restore.backupId": {"type": ["integer", "string"], "minimum": 1, "pattern": "^([1-9][0-9]*|[0-9]+-base[0-9]+|latest)?$"},
     # Each job would resolve a relative time differently.
     "restore.to": {"type": "string", "pattern": f"^({TIME}|now)?$"},
     "restore.timeline": {"type": ["integer", "string"], "minimum": 0, "pattern": "^[0-9]*$"},

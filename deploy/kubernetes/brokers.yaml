@@ -60,7 +60,7 @@ spec:
         app.kubernetes.io/instance: skep
         app.kubernetes.io/name: skep
       annotations:
-        checksum/config: 592a837547118b570560f6ce6ced11bb0b854e5b4ad048b858a3086c0843c51f
+        checksum/config: efd2234c69aef2d60403c89c49f1d1e275d2d77434b2393b271b6ac2ec2b1e60
         prometheus.io/path: /actuator/prometheus
         prometheus.io/port: "9600"
         prometheus.io/scrape: "true"

@@ -52,7 +52,7 @@ tests:
       - {series: 'skep_open_incidents{process="order"}', values: 2x30}
       - {series: 'skep_certificate_expiration_timestamp_seconds', values: 1e5x30}
       - {series: 'zeebe_backup_operations_total{result="failed"}', values: 0+1x30}
-      - {series: 'skep_backup_last_completed_timestamp_seconds', values: -9000x30}
+      - {series: 'skep_backup_last_completed_timestamp_seconds', values: -99000x30}
       - {series: 'skep_backup_failures_in_a_row', values: 3x30}
       - {series: 'skep_backup_restorable', values: 0x30}
       - {series: 'skep_backup_damaged', values: 1x30}

@@ -67,10 +67,10 @@ groups:
         annotations:
           summary: "A backup has failed; 'skep backup show ID' says why"
       - alert: SkepBackupOld
-        expr: time() - max(skep_backup_last_completed_timestamp_seconds) > 2 * 3600
+        expr: time() - max(skep_backup_last_completed_timestamp_seconds) > 26 * 3600
         labels: {severity: warning}
         annotations:
-          summary: "The last good backup is more than two hours old: with an hourly schedule, one is missing"
+          summary: "The last good backup is more than 26 hours old: the daily base backup is missing"
       - alert: SkepBackupUnattended
         # A standby takes no backups, so it is silent if all nodes belong to one.
         expr: absent(skep_backup_last_completed_timestamp_seconds) unless on () min(skep_standby_role) == 2

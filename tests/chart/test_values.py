@@ -231,6 +231,17 @@ def variables(owner: Json) -> dict[str, str | None]:
 
 
 class Values(unittest.TestCase):
+    def test_retention_of_history_reaches_the_brokers(self) -> None:
+        values = """
+        global: {image: {tag: 1.2.3}}
+        orchestration:
+          security: {authentication: {unprotectedApi: true}}
+          history: {retention: {enabled: false, minimumAge: 365d}}
+        """
+        settings = next(one["data"] for name, one in rendered(values).items() if name.startswith("ConfigMap/"))
+        self.assertEqual(settings["CAMUNDA_DATA_SECONDARYSTORAGE_RETENTION_ENABLED"], "false")
+        self.assertEqual(settings["CAMUNDA_DATA_SECONDARYSTORAGE_RETENTION_MINIMUMAGE"], "365d")
+
     def test_values_for_8_3_take_effect(self) -> None:
         namespace = Namespace("old")
         notes = namespace.deploy(OF_8_3)

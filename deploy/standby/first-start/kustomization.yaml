@@ -25,4 +25,4 @@ patches:
         template:
           metadata:
             annotations:
-              checksum/config: 9d5e50eb7312ed8c0202bcfc34131974cb9c9614de40f521b01b76593d28be7d
+              checksum/config: 6f93808773ea775d2863d5339703abf2a924d54cc4cecdfc40fbc4a44a289ca4

@@ -22,4 +22,4 @@ patches:
         template:
           metadata:
             annotations:
-              checksum/config: 36f305f8595e8b624ebe431133f52a2e2ca67d6e416b9f1e5dfe87b4e7915817
+              checksum/config: 24bfe7c5f4c35c5198de20c8187a82dc678f0cc63846ba9a1c71cc4c3298ce21

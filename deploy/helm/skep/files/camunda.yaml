@@ -51,7 +51,7 @@ rules:
   - path: 'orchestration\.data\.(snapshotPeriod|disk\.freeSpace\.replication)'
     unused: Skep has no such setting
   - path: 'orchestration\.(data\.secondaryStorage|exporters\.(camunda|rdbms)|index|history)|global\.noSecondaryStorage'
-    unused: the embedded index answers searches, and keeps ended instances for 30 days by default
+    unused: the embedded index answers searches, and only the retention of history applies to it
   - path: 'orchestration\.(profiles|profilesOverride)'
     unused: every broker has the web console, and there is no Operate or Tasklist
   - path: 'orchestration\.security\.authentication\.(authenticationRefreshInterval|oidc\.type)'

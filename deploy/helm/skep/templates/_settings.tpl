@@ -27,9 +27,12 @@
 {{- range $key, $value := $given -}}
   {{- if $value }}{{ $_ := set $settings (printf "ZEEBE_BROKER_%s" $key) (include "skep.text" (list $ $key $value)) }}{{ end -}}
 {{- end -}}
-{{- /* A variable would override the user's files. */ -}}
-{{- if not (pick $b.own "zeebebrokerdatabackuponemptystart" "camundadataprimarystoragebackuponemptystart") -}}
-  {{- $_ := set $settings "ZEEBE_BROKER_DATA_BACKUP_ONEMPTYSTART" "wait" -}}
+{{- /* Camunda's retention of history applies to the index. */ -}}
+{{- $orchestration := $v.orchestration | default dict -}}
+{{- $retention := dig "history" "retention" dict $orchestration | default dict -}}
+{{- $timeToLive := dig "data" "secondaryStorage" "rdbms" "history" "defaultHistoryTTL" "" $orchestration -}}
+{{- range $key, $value := dict "RETENTION_ENABLED" $retention.enabled "RETENTION_MINIMUMAGE" $retention.minimumAge "RDBMS_HISTORY_DEFAULTHISTORYTTL" $timeToLive -}}
+  {{- with include "skep.text" (list $ $key $value) }}{{ $_ := set $settings (printf "CAMUNDA_DATA_SECONDARYSTORAGE_%s" $key) . }}{{ end -}}
 {{- end -}}
 {{- $_ := set $settings "ZEEBE_LOG_APPENDER" "stackdriver" -}}
 {{- $_ := set $s "settings" $settings -}}
