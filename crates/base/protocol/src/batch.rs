@@ -227,7 +227,7 @@ impl LogEntry {
 }
 
 impl BatchHeader {
-    fn decode(reader: &mut Reader<'_>) -> Result<BatchHeader, DecodeError> {
+    pub(crate) fn decode(reader: &mut Reader<'_>) -> Result<BatchHeader, DecodeError> {
         Ok(BatchHeader {
             epoch: Epoch(reader.varint("batch epoch")?),
             sequence: Sequence(reader.varint("batch sequence")?),

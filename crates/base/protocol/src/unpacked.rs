@@ -7,10 +7,8 @@
 use bytes::Bytes;
 
 use crate::wire::{Reader, put_varint};
-use crate::{DecodeError, LogEntry};
+use crate::{BatchHeader, DecodeError, LogEntry};
 
-/// Number of integers in the header of a batch.
-const HEADER_FIELDS: usize = 5;
 /// Version and kind of an entry.
 const KIND_BYTES: usize = 2;
 /// Largest body of a batch, as in `batch.rs`.
@@ -74,9 +72,7 @@ fn check_whole(length: usize, body: &[u8]) -> Result<(), DecodeError> {
 fn split(batch: &[u8]) -> Result<(&[u8], usize, &[u8]), DecodeError> {
     let fields = batch.get(KIND_BYTES..);
     let reader = &mut Reader::new(fields.ok_or(DecodeError::Truncated { what: "batch" })?);
-    for _ in 0..HEADER_FIELDS {
-        reader.varint("batch header")?;
-    }
+    BatchHeader::decode(reader)?;
     let header = &batch[..batch.len() - reader.rest().len()];
     let length = reader.varint("batch length")? as usize;
     if length > BODY_BYTES_MAX {
@@ -97,7 +93,7 @@ mod tests {
             sequence: Sequence(900),
             time: 1_700_000_000_000,
             first_position: Position(17),
-            checkpoint: CheckpointId::NONE,
+            checkpoint: CheckpointId { number: 7, base: 2 },
         };
         let value = (0..bytes).map(|n| (n / 3) as u8).collect::<Vec<_>>();
         let writes = vec![(Bytes::from_static(b"k"), WriteOp::Put(value.into()))];

@@ -533,7 +533,7 @@ impl Exporter for Indexer {
             && self.is_backed_up
             && is_of_backup(record.record_type, record.intent)
         {
-            let id = CheckpointId::new(value.checkpoint_id);
+            let id = value.id();
             match record.intent {
                 // It is the last record of its log entry.
                 Intent::Checkpoint(CheckpointIntent::Created) => {
