@@ -60,7 +60,7 @@ zeebe:
         host:
         # Port of the gateway (gRPC).
         port: 26500
-        # Largest message taken from and sent to clients.
+        # Largest message taken from and sent to clients, at least 64KB. More than 4MB counts as 4MB, with a warning.
         maxMessageSize: 4MB
       cluster:
         # How long a request may take.
@@ -254,6 +254,8 @@ zeebe:
         # Records that a partition may write in a second, 1 to 10000000. While it writes more, commands of clients are refused, except those that make room.
         limit: 0
     processing:
+      # Order in which newly deployed processes take flows and boundary events: DOCUMENT from first to last, or ZEEBE from last to first. The cluster records it: without a value, the recorded one stays, at first DOCUMENT with a warning at each deployment where it matters, or ZEEBE after an import.
+      flowOrder:
       # Elements that a process instance may activate without waiting before a loop in it gets an incident; at least 100.
       maxStepsWithoutWait: 1000000
     exporting:
@@ -290,13 +292,13 @@ zeebe:
     drill: false
     # Start a data directory that has run as a drill as an ordinary broker, with everything that the drill did. Set it for one start only.
     acceptDrillData: false
-    # Time zone in which cron timers and intervals of days, weeks, months and years are counted, such as Europe/Berlin; the same on all brokers. If not given, that of the machine: TZ, then /etc/localtime.
+    # Time zone in which cron timers and intervals of days, weeks, months and years are counted, such as Europe/Berlin. The cluster records it: without a value, the recorded one stays, at first that of the machine: TZ, then /etc/localtime.
     timeZone:
     experimental:
       engine:
         caches:
-          # Whether a candidate group of a new user task that is the name of a group, and no group's id, is stored as that group's id. The same on all brokers.
-          candidateGroupNameResolution: true
+          # Whether a candidate group of a new user task that is the name of a group, and no group's id, is stored as that group's id. The cluster records it: without a value, the recorded one stays, at first true.
+          candidateGroupNameResolution:
         expression:
           # The name of camunda.expression.timeout in Zeebe 8.6 and 8.7.
           timeout:
@@ -340,7 +342,7 @@ zeebe:
       host:
       # Standalone gateway: its port (gRPC).
       port: 26500
-      # Largest message taken from and sent to clients.
+      # Largest message taken from and sent to clients, at least 64KB. More than 4MB counts as 4MB, with a warning.
       maxMessageSize: 4MB
     documents:
       # Document directory of an earlier release, which is imported once all brokers are upgraded.
@@ -545,25 +547,25 @@ camunda:
       # Users that are created at the start, such as [{username: demo, password: secret}]. docs/guides/sign-in.md lists the keys for roles, groups, tenants, mapping rules and authorizations.
       users:
   expression:
-    # Steps after which the evaluation of an expression or decision fails, at least 10000. If neither this nor the timeout is given, 50000000; if both are, the lower limit applies. The same on all brokers.
+    # Steps after which the evaluation of an expression or decision fails, at least 10000. If the timeout is given too, the lower limit applies. The cluster records it: without a value, the recorded one stays, at first 50000000.
     maxSteps:
     # The same limit as a duration, as in Zeebe: each millisecond allows 10000 steps, so Zeebe's default of 5s equals Skep's default. No time is measured, so a result never depends on the load.
     timeout:
   processing:
-    # Whether the correlation key of a boundary event is evaluated with the input mappings of its activity. false as up to Zeebe 8.9. The same on all brokers.
-    evaluateBoundaryEventCorrelationKeyInActivityScope: true
+    # Whether the correlation key of a boundary event is evaluated with the input mappings of its activity. false as up to Zeebe 8.9. The cluster records it: without a value, the recorded one stays, at first true, or false after an import.
+    evaluateBoundaryEventCorrelationKeyInActivityScope:
     engine:
       job:
         # Whether the record JOB COMPLETED has the variables of the worker, as up to Zeebe 8.9. The record of the command always has them.
         includeVariablesInJobCompletedEvent: false
       mappings:
-        # COMBINED evaluates the input mappings of an element as one context, and ORDERED one after the other. The same on all brokers; release 0.2.0 ignores it.
-        inputMode: COMBINED
+        # COMBINED evaluates the input mappings of an element as one context, and ORDERED one after the other. The cluster records it: without a value, the recorded one stays, at first COMBINED.
+        inputMode:
         # The same for output mappings.
-        outputMode: COMBINED
+        outputMode:
   processInstanceCreation:
-    # Whether a process instance is refused whose business id another active instance of the process has. The same on all brokers.
-    businessIdUniquenessEnabled: false
+    # Whether a process instance is refused whose business id another active instance of the process has. The cluster records it: without a value, the recorded one stays, at first false.
+    businessIdUniquenessEnabled:
   secrets:
     stores:
       file:

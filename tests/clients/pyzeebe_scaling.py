@@ -16,13 +16,15 @@ import grpc
 from pyzeebe import Job, ZeebeClient, ZeebeWorker
 from pyzeebe.errors import (
     MessageAlreadyExistsError,
+    UnknownGrpcStatusCodeError,
     ZeebeBackPressureError,
     ZeebeGatewayUnavailableError,
 )
 
 TIMEOUT_SECONDS = 120
 TASKS = ("first-step", "second-step")
-RETRYABLE = (ZeebeGatewayUnavailableError, ZeebeBackPressureError)
+# pyzeebe has no exception of its own for ABORTED.
+RETRYABLE = (ZeebeGatewayUnavailableError, ZeebeBackPressureError, UnknownGrpcStatusCodeError)
 
 created: dict[int, int] = {}  # order -> acknowledged instance key
 in_doubt: set[int] = set()  # orders whose creation may have been executed

@@ -17,7 +17,7 @@ import urllib.request
 
 import grpc
 from pyzeebe import Job, ZeebeClient, ZeebeWorker
-from pyzeebe.errors import ZeebeBackPressureError, ZeebeGatewayUnavailableError
+from pyzeebe.errors import UnknownGrpcStatusCodeError, ZeebeBackPressureError, ZeebeGatewayUnavailableError
 
 TIMEOUT_SECONDS = 120
 CREATORS = 3
@@ -56,6 +56,10 @@ async def create(client, orders, stop):
             # If this promise were false, the order would get two instances.
             if re.search("Nothing was executed|was not executed", error.grpc_error.details() or ""):
                 continue
+            in_doubt.add(order)
+        except UnknownGrpcStatusCodeError as error:
+            if error.grpc_error.code() != grpc.StatusCode.ABORTED:
+                raise
             in_doubt.add(order)
         order = next(orders)
 

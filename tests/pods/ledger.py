@@ -2,6 +2,7 @@
 
 import json
 import random
+import re
 import threading
 from collections import Counter
 from collections.abc import Iterator
@@ -18,8 +19,8 @@ UNSENT, UNANSWERED = -1, 0
 
 
 def is_refusal(status: int, text: str) -> bool:
-    """UNAVAILABLE is none: a gateway also answers so if it loses the leader after sending the command."""
-    return status in (UNSENT, 404) or "RESOURCE_EXHAUSTED" in text
+    """Whether the command was certainly not executed."""
+    return status in (UNSENT, 404) or status == 503 and re.search("UNAVAILABLE|RESOURCE_EXHAUSTED", text) is not None
 
 
 def require_same(what: str, found: dict[str, Json], expected: dict[str, Json]) -> None:

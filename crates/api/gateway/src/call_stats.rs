@@ -47,8 +47,9 @@ const TOOK: Bounds = Bounds::of_micros(&[
 ]);
 
 /// Statuses of REST answers; others are counted under the last one.
-const STATUSES: [u16; 19] = [
-    200, 201, 204, 207, 400, 401, 403, 404, 405, 406, 408, 409, 413, 415, 429, 501, 503, 504, 500,
+const STATUSES: [u16; 20] = [
+    200, 201, 204, 207, 400, 401, 403, 404, 405, 406, 408, 409, 413, 415, 429, 501, 502, 503, 504,
+    500,
 ];
 
 /// The calls of one gateway.

@@ -1,5 +1,4 @@
-//! Why a command was not executed, and its gRPC status. The codes are a contract: clients use them
-//! to decide whether to retry. The REST API answers the same texts.
+//! Why a request failed, and its [`Outcome`]. gRPC and the REST API answer the same texts.
 
 use prost::Message;
 use skep_auth::Denied;
@@ -11,8 +10,9 @@ use tonic::{Code, Status};
 
 use crate::documents::DocumentError;
 use crate::limits::{STATUS_CAUSE_BYTES_MAX, STATUS_CAUSES_MAX, STATUS_TEXT_BYTES_MAX};
+use crate::outcome::{Doubt, Fault, Obstacle, Outcome};
 
-/// Why a client's request was not executed.
+/// Why a client's request failed.
 #[derive(Debug, Error)]
 pub enum Failure {
     /// The engine rejected the command.
@@ -64,6 +64,9 @@ pub enum Failure {
     /// A broker answered with neither an event nor a rejection.
     #[error("{0}")]
     Broker(BrokerError),
+    /// The command had not been accepted by a leader when the time was over.
+    #[error("{0}. Nothing was executed; try again")]
+    Undelivered(String),
     /// There was no answer in time.
     #[error("Time out between gateway and broker: {0}")]
     TimedOut(String),
@@ -97,9 +100,14 @@ pub enum Failure {
         "There are no jobs, and too many long polls are open to wait for some. Try again later, use gRPC, or raise the gateway's limit of open files"
     )]
     TooManyPolls,
-    /// The gateway stops.
+    /// The gateway stops, and ends a wait for jobs.
     #[error("The gateway is shutting down")]
     Stopping,
+    /// The gateway stops before the request has its answer.
+    #[error(
+        "The gateway shut down before the answer arrived; the request may or may not have been executed"
+    )]
+    Abandoned,
     /// An internal failure of the gateway.
     #[error("Unexpected error occurred during the request processing: {0}")]
     Unexpected(String),
@@ -126,58 +134,76 @@ impl Failure {
         self
     }
 
-    /// The code by which gRPC clients know the failure.
-    pub fn code(&self) -> Code {
+    /// What the request has done. No arm is a default, so each new failure needs this decision.
+    pub fn outcome(&self) -> Outcome {
+        use Outcome::{Final, NotExecuted, Unknown};
         match self {
             Failure::Rejected { rejection, .. } => match rejection.rejection_type {
-                RejectionType::InvalidArgument => Code::InvalidArgument,
-                RejectionType::NotFound => Code::NotFound,
-                RejectionType::AlreadyExists => Code::AlreadyExists,
-                RejectionType::InvalidState => Code::FailedPrecondition,
-                RejectionType::ProcessingError => Code::Internal,
-                // The same command would fail again in the same way, so this must be a code that
-                // clients do not retry.
-                RejectionType::ExceededBatchRecordSize => Code::InvalidArgument,
-                RejectionType::Forbidden => Code::PermissionDenied,
-                RejectionType::ResourceExhausted => Code::ResourceExhausted,
+                // An oversized command would fail again in the same way.
+                RejectionType::InvalidArgument | RejectionType::ExceededBatchRecordSize => {
+                    Final(Fault::InvalidArgument)
+                }
+                RejectionType::NotFound => Final(Fault::NotFound),
+                RejectionType::AlreadyExists => Final(Fault::AlreadyExists),
+                RejectionType::InvalidState => Final(Fault::InvalidState),
+                RejectionType::ProcessingError => Final(Fault::Internal),
+                RejectionType::Forbidden => Final(Fault::Forbidden),
+                RejectionType::ResourceExhausted => NotExecuted(Obstacle::Exhausted),
             },
-            Failure::Broker(error) => match error {
-                BrokerError::PartitionLeaderMismatch { .. }
-                | BrokerError::Unavailable { .. }
-                | BrokerError::NotActive { .. }
-                | BrokerError::FeatureLevel { .. }
-                | BrokerError::ConnectionLost { .. } => Code::Unavailable,
-                BrokerError::ResourceExhausted { .. } => Code::ResourceExhausted,
-                BrokerError::Timeout => Code::DeadlineExceeded,
-                BrokerError::MalformedRequest { .. } => Code::InvalidArgument,
-                BrokerError::ProcessNotFound { .. } => Code::NotFound,
-                BrokerError::Internal { .. } => Code::Internal,
-            },
-            Failure::Invalid(_) => Code::InvalidArgument,
-            Failure::Denied(Denied::TooOften) | Failure::TenantRate(..) => Code::ResourceExhausted,
-            Failure::Denied(denied) if denied.is_unavailable() => Code::Unavailable,
-            Failure::Denied(_) => Code::Unauthenticated,
-            Failure::Forbidden(_) => Code::PermissionDenied,
+            Failure::Broker(error) => Outcome::from(error),
+            Failure::Invalid(_) => Final(Fault::InvalidArgument),
+            Failure::Denied(Denied::TooOften) => NotExecuted(Obstacle::SignInLimit),
+            Failure::Denied(denied) if denied.is_unavailable() => {
+                NotExecuted(Obstacle::Unavailable)
+            }
+            Failure::Denied(_) => Final(Fault::Unauthenticated),
+            Failure::Forbidden(_) => Final(Fault::Forbidden),
             // PERMISSION_DENIED would say that the command had no effect.
-            Failure::ResultWithheld(_) => Code::FailedPrecondition,
-            Failure::TimedOut(_) => Code::DeadlineExceeded,
+            Failure::ResultWithheld(_) => Final(Fault::InvalidState),
+            Failure::TimedOut(_) => Unknown(Doubt::TimedOut),
+            Failure::UnconfirmedRevocation { .. } | Failure::Abandoned => {
+                Unknown(Doubt::Interrupted)
+            }
             Failure::UnknownPartition(_)
             | Failure::InactivePartition(_)
+            | Failure::Undelivered(_)
             | Failure::NoTopology
             | Failure::StaleDirectory
-            | Failure::UnconfirmedRevocation { .. }
-            | Failure::Stopping => Code::Unavailable,
+            | Failure::Stopping => NotExecuted(Obstacle::Unavailable),
             Failure::PartitionsExhausted(_)
+            | Failure::TenantRate(..)
             | Failure::Memory(_)
             | Failure::TooManyPolls
-            | Failure::ActivationExhausted(_) => Code::ResourceExhausted,
-            Failure::Unexpected(_) => Code::Internal,
+            | Failure::ActivationExhausted(_) => NotExecuted(Obstacle::Exhausted),
+            Failure::Unexpected(_) => Final(Fault::Internal),
         }
+    }
+
+    /// The code by which gRPC clients know the failure.
+    pub fn code(&self) -> Code {
+        self.outcome().statuses().0
     }
 
     /// The text for clients, short enough for the trailers that they accept.
     pub fn text(&self) -> String {
         cut(self.to_string(), STATUS_TEXT_BYTES_MAX)
+    }
+}
+
+impl From<&BrokerError> for Outcome {
+    fn from(error: &BrokerError) -> Outcome {
+        match error {
+            BrokerError::PartitionLeaderMismatch { .. }
+            | BrokerError::Unavailable { .. }
+            | BrokerError::NotActive { .. }
+            | BrokerError::FeatureLevel { .. } => Outcome::NotExecuted(Obstacle::Unavailable),
+            BrokerError::ResourceExhausted { .. } => Outcome::NotExecuted(Obstacle::Exhausted),
+            BrokerError::ConnectionLost { .. } => Outcome::Unknown(Doubt::Interrupted),
+            BrokerError::Timeout => Outcome::Unknown(Doubt::TimedOut),
+            BrokerError::MalformedRequest { .. } => Outcome::Final(Fault::InvalidArgument),
+            BrokerError::ProcessNotFound { .. } => Outcome::Final(Fault::NotFound),
+            BrokerError::Internal { .. } => Outcome::Final(Fault::Internal),
+        }
     }
 }
 

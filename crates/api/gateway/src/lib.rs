@@ -36,6 +36,7 @@ mod job_scopes;
 mod job_streams;
 pub mod limits;
 pub mod operations;
+pub mod outcome;
 mod pollers;
 pub mod proto;
 mod purge;

@@ -266,8 +266,15 @@ pub const CHANGES_AGE_MAX: Duration = Duration::from_secs(600);
 /// How long a broker may wait for changes: less than a question may take between nodes.
 pub const CHANGES_WAIT: Duration = Duration::from_secs(10);
 
+/// Warnings in the metadata of a response. As Base64, they stay below the 8 KiB that clients accept.
+pub const WARNINGS_BYTES_MAX: usize = 4 << 10;
+
 /// How long calls and polls may take to end after the gateway is told to stop.
 pub const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
+
+/// How long requests may still wait for their answers then. The rest of the grace period is for
+/// sending their status: clients repeat a request whose connection is closed.
+pub const SHUTDOWN_ANSWER_WAIT: Duration = SHUTDOWN_GRACE.saturating_sub(Duration::from_secs(1));
 
 /// How much earlier than the client's deadline the gateway's own deadline is, so that the client
 /// receives the gateway's status and not the transport's.

@@ -34,6 +34,7 @@ pub fn request_error(failure: Failure) -> RequestError {
         Code::NotFound => RequestError::NotFound,
         Code::ResourceExhausted => RequestError::Exhausted,
         Code::Unavailable => RequestError::Unavailable,
+        Code::Aborted => RequestError::Lost,
         Code::DeadlineExceeded => RequestError::Timeout,
         _ => RequestError::Failed,
     };

@@ -58,13 +58,14 @@ pub async fn partition_of_message(
             return Ok(partition);
         }
         if Instant::now() >= deadline {
-            let reason = "no broker has told yet which partitions take messages";
-            return Err(Failure::TimedOut(reason.to_owned()));
+            let reason = "No broker has told yet which partitions take messages";
+            return Err(Failure::Undelivered(reason.to_owned()));
         }
         sleep(SAME_PARTITION_PAUSE).await;
     }
 }
 
+/// `obstacle` is set only while no attempt is open, so that the command cannot be executed any more.
 async fn send_until_answered(
     brokers: &dyn Brokers,
     partition: PartitionId,
@@ -85,11 +86,14 @@ async fn send_until_answered(
                     message: "its leader is not known".to_owned(),
                 });
             }
-            Some(Leader::Known(_)) => match brokers.execute(partition, command).await {
-                Ok(answer) => return Ok(answer),
-                Err(error) if not_taken_in(&error) => *obstacle = Some(error),
-                Err(error) => return Err(Failure::from(error)),
-            },
+            Some(Leader::Known(_)) => {
+                *obstacle = None;
+                match brokers.execute(partition, command).await {
+                    Ok(answer) => return Ok(answer),
+                    Err(error) if not_taken_in(&error) => *obstacle = Some(error),
+                    Err(error) => return Err(Failure::from(error)),
+                }
+            }
         }
         sleep(SAME_PARTITION_PAUSE).await;
     }
@@ -104,12 +108,14 @@ fn not_taken_in(error: &BrokerError) -> bool {
 
 fn timed_out(command: &Command, partition: PartitionId, obstacle: Option<BrokerError>) -> Failure {
     let intent = command.intent.name();
-    Failure::TimedOut(match obstacle {
-        Some(error) => {
-            format!("{intent} could not be brought to partition {partition}: {error}")
-        }
-        None => format!("{intent} was not answered by partition {partition}"),
-    })
+    match obstacle {
+        Some(error) => Failure::Undelivered(format!(
+            "{intent} could not be brought to partition {partition}: {error}"
+        )),
+        None => Failure::TimedOut(format!(
+            "{intent} was not answered by partition {partition}; it may or may not be executed"
+        )),
+    }
 }
 
 /// Tries one partition after another, from the `start`th on, until one answers with an event or a

@@ -248,12 +248,7 @@ async fn change_exporting(asked: &Asked, change: ExportingChange) -> Result<(), 
         .feature_level()
         .supports(Feature::ClusterRecord)
     {
-        return call(asked, ChangeExporting { change })
-            .await
-            .map_err(|problem| {
-                let (_, _, reason) = problem.parts();
-                Problem::new(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", reason)
-            });
+        return call(asked, ChangeExporting { change }).await;
     }
     let brokers = members(asked);
     let send = |&id: &u32| call_on(asked, Some(NodeId(id)), ChangeExporting { change });
@@ -262,7 +257,7 @@ async fn change_exporting(asked: &Asked, change: ExportingChange) -> Result<(), 
         result.map_err(|problem| {
             let (_, _, reason) = problem.parts();
             let detail = format!("Broker {broker} did not confirm the change, but others may have applied it; repeat the request. {reason}");
-            Problem::new(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", detail)
+            Problem::interrupted(detail)
         })?;
     }
     Ok(())

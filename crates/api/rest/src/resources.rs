@@ -37,6 +37,8 @@ answers! {
         deployment_key: Key,
         tenant_id: String,
         deployments: Vec<Deployed>,
+        /// The elements of new processes at which Zeebe could decide differently.
+        warnings: Vec<String>,
     }
     /// One of these.
     Deployed {
@@ -138,10 +140,11 @@ impl Content for Files {
 pub async fn deploy(asked: Asked, files: Files) -> Result<Json<Deployment>, Problem> {
     let tenant = asked.enter_tenant(files.tenant_id.as_deref())?;
     let terms = asked.terms().in_tenant(tenant.clone());
-    let (key, created) = resources::deploy(&asked.gateway, files.resources, terms).await?;
+    let (key, mut created) = resources::deploy(&asked.gateway, files.resources, terms).await?;
     Ok(Json(Deployment {
         deployment_key: Key(key.0),
         tenant_id: tenant.id().to_owned(),
+        warnings: std::mem::take(&mut created.warnings),
         deployments: deployed(created, &tenant),
     }))
 }

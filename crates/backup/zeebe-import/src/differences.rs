@@ -1,5 +1,7 @@
 //! Where a process behaves differently in Skep than in a version of Zeebe.
 
+use skep_protocol::values::Settings;
+
 use crate::format::Version;
 
 pub(crate) const PREVIEW: &str = "The import is a preview. Definitions, variables, jobs, incidents \
@@ -24,22 +26,12 @@ const DIFFERENCES: &[((u32, u32), &str)] = &[
     ),
     (
         (8, u32::MAX),
-        "If several conditions of an exclusive gateway are true, Skep takes the first flow in the \
-         XML, and Zeebe the last. Make such conditions exclude each other before the cut-over.",
-    ),
-    (
-        (8, u32::MAX),
-        "The correlation key of a message boundary event sees the input mappings of its activity, \
-         unless camunda.processing.evaluateBoundaryEventCorrelationKeyInActivityScope is false.",
-    ),
-    (
-        (8, u32::MAX),
         "A timer cycle that was due several times during the cut-over fires once.",
     ),
     (
         (8, u32::MAX),
-        "FEEL is that of Zeebe 8.10, apart from docs/reference/feel-differences.md. Timers and \
-         expressions use zeebe.broker.timeZone.",
+        "FEEL is that of Zeebe 8.10, apart from docs/reference/feel-differences.md. Zeebe stores no \
+         time zone: set zeebe.broker.timeZone to that of its brokers.",
     ),
 ];
 
@@ -48,4 +40,13 @@ pub(crate) fn of(version: Version) -> Vec<&'static str> {
         .iter()
         .filter(|(last, _)| (version.minor, version.patch) <= *last);
     differing.map(|(_, text)| *text).collect()
+}
+
+/// The settings with which Skep behaves like every version that can be imported.
+pub(crate) fn settings() -> Settings {
+    Settings {
+        zeebe_flow_order: Some(true),
+        boundary_keys_in_activity_scope: Some(false),
+        ..Settings::default()
+    }
 }

@@ -31,24 +31,14 @@ pub struct BrokerConfig {
     pub advertised_host: String,
     /// Data directory and log.
     pub data: DataConfig,
-    /// Time zone of timers, such as `Europe/Berlin`; `None` for the machine's.
-    pub time_zone: Option<String>,
+    /// The settings that the cluster records, as far as this configuration names them.
+    pub settings: skep_protocol::values::Settings,
     /// Whether clients may set the partitions' clock.
     pub controls_clock: bool,
-    /// Whether the correlation keys of boundary events are evaluated in the scope of their activity.
-    pub boundary_keys_in_activity_scope: bool,
-    /// Whether input mappings are evaluated one after the other, and not as one context.
-    pub ordered_inputs: bool,
-    /// The same for output mappings.
-    pub ordered_outputs: bool,
     /// Whether the record JOB COMPLETED has the variables of the worker.
     pub variables_in_job_completed: bool,
-    /// Whether the name of a candidate group is replaced by the group's id.
-    pub resolves_group_names: bool,
-    /// Steps after which the evaluation of an expression or decision fails.
+    /// Steps after which an expression fails, unless the cluster has recorded a limit.
     pub expression_steps_max: u64,
-    /// Whether the active instances of a process must have different business ids.
-    pub has_unique_business_ids: bool,
     /// Limits for the load on each partition.
     pub flow_control: FlowControlConfig,
     /// The memory of the node.
@@ -185,19 +175,12 @@ impl BrokerConfig {
                 free_space_bytes: source.bytes("zeebe.broker.data.disk.freeSpace.processing")?,
                 keys_above: keys_above(source)?,
             },
-            time_zone: time_zone(source)?,
+            settings: crate::settings::given(source)?,
             controls_clock: source.boolean("zeebe.clock.controlled")?,
-            boundary_keys_in_activity_scope: source
-                .boolean("camunda.processing.evaluateBoundaryEventCorrelationKeyInActivityScope")?,
-            ordered_inputs: is_ordered(source, "camunda.processing.engine.mappings.inputMode")?,
-            ordered_outputs: is_ordered(source, "camunda.processing.engine.mappings.outputMode")?,
             variables_in_job_completed: source
                 .boolean("camunda.processing.engine.job.includeVariablesInJobCompletedEvent")?,
-            resolves_group_names: source
-                .boolean("zeebe.broker.experimental.engine.caches.candidateGroupNameResolution")?,
-            expression_steps_max: crate::expressions::steps_max(source)?,
-            has_unique_business_ids: source
-                .boolean("camunda.processInstanceCreation.businessIdUniquenessEnabled")?,
+            expression_steps_max: crate::expressions::steps_max(source)?
+                .unwrap_or(crate::expressions::STEPS_DEFAULT),
             flow_control: FlowControlConfig::from_source(source)?,
             memory: crate::flow_control::memory_budget(source)?,
             auto_rebalance: source.boolean("zeebe.broker.cluster.autoRebalance")?,
@@ -291,20 +274,6 @@ fn keys_above(source: &Source) -> Result<u64, ConfigError> {
     Ok(counter)
 }
 
-fn time_zone(source: &Source) -> Result<Option<String>, ConfigError> {
-    let key = "zeebe.broker.timeZone";
-    let name = source.optional_text(key)?;
-    let name = name.map(|name| name.trim().to_owned());
-    match name {
-        Some(name) if jiff::tz::TimeZone::get(&name).is_err() => Err(source.wrong(
-            key,
-            &name,
-            "the name of a time zone such as Europe/Berlin or UTC",
-        )),
-        name => Ok(name),
-    }
-}
-
 fn segment_bytes(source: &Source) -> Result<u64, ConfigError> {
     let key = "zeebe.broker.data.logSegmentSize";
     let bytes = source.bytes(key)?;
@@ -339,15 +308,7 @@ pub(crate) fn gateway_at(
     host_keys: &[&str],
 ) -> Result<GatewayListenConfig, ConfigError> {
     let key = |name: &str| format!("{keys}.{name}");
-    let max_key = &key("network.maxMessageSize");
-    let max_message_bytes = source.bytes(max_key)?;
-    if !((64 << 10)..=(4 << 20)).contains(&max_message_bytes) {
-        return Err(source.wrong(
-            max_key,
-            &source.text(max_key)?,
-            "from 64KB to 4MB, the largest command that fits into a batch",
-        ));
-    }
+    let max_message_bytes = crate::message_size::read(source, &key("network.maxMessageSize"))?;
     let size_key = &format!("{documents}.maxSize");
     let max_document_bytes = source.bytes(size_key)?;
     if !((1 << 10)..=(16 << 30)).contains(&max_document_bytes) {
@@ -359,7 +320,7 @@ pub(crate) fn gateway_at(
     let is_protected = has_sign_in || tls.as_ref().is_some_and(TlsConfig::is_mutual);
     Ok(GatewayListenConfig {
         address: listen::address(source, host_keys, &key("network.port"), is_protected)?,
-        max_message_bytes: max_message_bytes as usize,
+        max_message_bytes,
         request_timeout: source.duration(&key("cluster.requestTimeout"))?,
         initial_stream_window: source.number(&key("jobStream.initialWindow"), 0, 10_000)? as usize,
         long_polling: LongPolling {
@@ -379,13 +340,4 @@ pub(crate) fn gateway_at(
         secrets: SecretStoreConfig::from_source(source)?,
         rest: http::rest(source, has_sign_in)?,
     })
-}
-
-fn is_ordered(source: &Source, key: &'static str) -> Result<bool, ConfigError> {
-    let mode = source.text(key)?;
-    match &*mode.to_ascii_uppercase() {
-        "COMBINED" => Ok(false),
-        "ORDERED" => Ok(true),
-        _ => Err(source.wrong(key, &mode, "COMBINED or ORDERED")),
-    }
 }

@@ -13,13 +13,13 @@ const TIMEOUTS: [&str; 2] = [
 const STEPS_PER_MILLISECOND: u64 = 10_000;
 
 /// Zeebe's default timeout of five seconds.
-const STEPS_DEFAULT: u64 = 5_000 * STEPS_PER_MILLISECOND;
+pub(crate) const STEPS_DEFAULT: u64 = 5_000 * STEPS_PER_MILLISECOND;
 
 /// One day.
 const STEPS_MAX: u64 = 86_400_000 * STEPS_PER_MILLISECOND;
 
 /// The lowest of the configured limits.
-pub(crate) fn steps_max(source: &Source) -> Result<u64, ConfigError> {
+pub(crate) fn steps_max(source: &Source) -> Result<Option<u64>, ConfigError> {
     let mut limits = Vec::new();
     if source.optional_text(STEPS)?.is_some() {
         limits.push(source.number(STEPS, STEPS_PER_MILLISECOND, STEPS_MAX)?);
@@ -34,7 +34,7 @@ pub(crate) fn steps_max(source: &Source) -> Result<u64, ConfigError> {
             _ => return Err(source.wrong(key, &text, "a duration from 1ms to 24h")),
         }
     }
-    Ok(limits.into_iter().min().unwrap_or(STEPS_DEFAULT))
+    Ok(limits.into_iter().min())
 }
 
 #[cfg(test)]
@@ -47,7 +47,6 @@ mod tests {
             steps_max(&Source::new("application.yaml", yaml, std::iter::empty()).unwrap())
         };
         for (yaml, steps) in [
-            ("", 50_000_000),
             ("camunda.expression.maxSteps: 90000000", 90_000_000),
             (
                 "camunda.expression: {maxSteps: 90000, timeout: 2ms}",
@@ -58,8 +57,9 @@ mod tests {
                 90_000_000,
             ),
         ] {
-            assert_eq!(read(yaml).unwrap(), steps, "{yaml}");
+            assert_eq!(read(yaml).unwrap(), Some(steps), "{yaml}");
         }
+        assert_eq!(read("").unwrap(), None);
         assert!(read("camunda.expression.timeout: 0s").is_err());
     }
 }

@@ -235,7 +235,7 @@ const BEFORE_BACKUPS: &[Property] = &[
     key(
         "zeebe.broker.gateway.network.maxMessageSize",
         "4MB",
-        "Largest message taken from and sent to clients.",
+        "Largest message taken from and sent to clients, at least 64KB. More than 4MB counts as 4MB, with a warning.",
     ),
     key(
         "zeebe.broker.gateway.cluster.requestTimeout",
@@ -431,12 +431,12 @@ const AFTER_BACKUPS: &[Property] = &[
     key(
         "zeebe.broker.timeZone",
         "",
-        "Time zone in which cron timers and intervals of days, weeks, months and years are counted, such as Europe/Berlin; the same on all brokers. If not given, that of the machine: TZ, then /etc/localtime.",
+        "Time zone in which cron timers and intervals of days, weeks, months and years are counted, such as Europe/Berlin. The cluster records it: without a value, the recorded one stays, at first that of the machine: TZ, then /etc/localtime.",
     ),
     key(
         "zeebe.broker.experimental.engine.caches.candidateGroupNameResolution",
-        "true",
-        "Whether a candidate group of a new user task that is the name of a group, and no group's id, is stored as that group's id. The same on all brokers.",
+        "",
+        "Whether a candidate group of a new user task that is the name of a group, and no group's id, is stored as that group's id. The cluster records it: without a value, the recorded one stays, at first true.",
     ),
     key(
         "zeebe.broker.experimental.engine.expression.timeout",
@@ -490,7 +490,7 @@ const AFTER_BACKUPS: &[Property] = &[
     key(
         "zeebe.gateway.network.maxMessageSize",
         "4MB",
-        "Largest message taken from and sent to clients.",
+        "Largest message taken from and sent to clients, at least 64KB. More than 4MB counts as 4MB, with a warning.",
     ),
     key(
         "zeebe.gateway.documents.directory",

@@ -122,6 +122,8 @@ features! {
 
     /// Base backups with ids of their own.
     BaseBackups = V6,
+    /// The engine's settings in the partitions' state, and each definition's order of flows.
+    RecordedSettings = V6,
 }
 
 impl FeatureLevel {

@@ -394,6 +394,8 @@ intents! {
         RequestPiece = 6 "REQUEST_PIECE" command, StorePiece = 7 "STORE_PIECE" command, Copied = 8 "COPIED" event,
         Confirm = 9 "CONFIRM" command, Confirmed = 10 "CONFIRMED" event,
     }
+    /// A change of the settings that the cluster has recorded. Zeebe has no such value type.
+    Settings = 247, "SETTINGS", SettingsIntent { Update = 0 "UPDATE" command, Updated = 1 "UPDATED" event, }
     /// The deletion of all data, in test mode. Zeebe has no such value type.
     Purge = 253, "PURGE", PurgeIntent {
         Purge = 0 "PURGE" command, Purging = 1 "PURGING" event, Mark = 2 "MARK" command, Continue = 3 "CONTINUE" command,

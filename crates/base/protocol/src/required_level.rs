@@ -47,6 +47,7 @@ const fn level_of_value_type(value_type: ValueType) -> FeatureLevel {
         | V::Document | V::Purge | V::AgentInstance | V::AgentHistory => FeatureLevel::V3,
         V::TimerUpdate | V::RetryBackoff => Feature::WaitManagement.level(),
         V::AgentDefinition => Feature::FullerRecords.level(),
+        V::Settings => Feature::RecordedSettings.level(),
         V::Scale => Feature::ClusterScaling.level(),
     }
 }

@@ -65,6 +65,7 @@ pub(crate) fn compile(
             .map(Arc::from),
         job_priority: job_priority?,
         user_task_forms: user_task_forms(root),
+        has_zeebe_order: false,
         elements_by_id: elements
             .iter()
             .map(|element| (element.id.clone(), element.index))

@@ -17,6 +17,7 @@ mod element;
 mod events;
 mod gateways;
 mod multi_instance;
+mod order;
 pub(crate) mod outside;
 mod process;
 mod tasks;

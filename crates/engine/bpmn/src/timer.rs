@@ -21,6 +21,20 @@ use cron::Cron;
 pub use duration::Duration;
 pub use jiff::tz::TimeZone;
 
+/// A time zone as its name, offset or POSIX rule; `None` if it is known only from a file.
+#[must_use]
+pub fn zone_text(zone: &TimeZone) -> Option<String> {
+    let printer = jiff::fmt::temporal::DateTimePrinter::new();
+    printer.time_zone_to_string(zone).ok()
+}
+
+/// The time zone of a [`zone_text`].
+#[must_use]
+pub fn zone_named(text: &str) -> Option<TimeZone> {
+    let parser = jiff::fmt::temporal::DateTimeParser::new();
+    parser.parse_time_zone(text).ok()
+}
+
 /// A text that is not a valid time of the expected kind.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("'{text}' is no {expected}: {reason}")]

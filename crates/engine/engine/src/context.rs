@@ -1,11 +1,12 @@
 //! External inputs of an evaluation besides the command.
 
-use skep_bpmn::timer::TimeZone;
+use skep_bpmn::timer::{TimeZone, zone_named, zone_text};
 use skep_feel::Environment;
 use skep_protocol::trace::Sampler;
+use skep_protocol::values::Settings;
 use skep_protocol::{FeatureLevel, Key, PartitionId, Position};
 
-/// Configuration of an engine, fixed for its lifetime.
+/// Configuration of an engine. The [settings](Settings) that the state has recorded take precedence.
 #[derive(Debug, Clone)]
 pub struct EngineConfig {
     /// The partition whose commands it evaluates.
@@ -15,8 +16,7 @@ pub struct EngineConfig {
     /// Number of partitions that messages are spread over: the first ones. Less than all if
     /// partitions were added.
     pub message_partitions: u32,
-    /// Time zone of timers and expressions. Replicas apply the leader's results, so they agree even
-    /// if their time zones differ; but then due dates change with the leader.
+    /// Time zone of timers and expressions.
     pub time_zone: TimeZone,
     /// Whether clients may set the clock.
     pub controls_clock: bool,
@@ -49,6 +49,8 @@ pub struct Rules {
     pub ordered_inputs: bool,
     /// The same for output mappings.
     pub ordered_outputs: bool,
+    /// See [`Settings::zeebe_flow_order`].
+    pub zeebe_flow_order: Option<bool>,
 }
 
 impl Default for Rules {
@@ -57,6 +59,7 @@ impl Default for Rules {
             boundary_keys_in_activity_scope: true,
             ordered_inputs: false,
             ordered_outputs: false,
+            zeebe_flow_order: None,
             variables_in_job_completed: false,
             resolves_group_names: true,
             expression_steps_max: skep_feel::limits::FUEL_DEFAULT,
@@ -67,7 +70,57 @@ impl Default for Rules {
     }
 }
 
+impl Rules {
+    /// These rules with the given settings in place of their own.
+    #[must_use]
+    pub fn with(self, given: &Settings) -> Rules {
+        Rules {
+            zeebe_flow_order: given.zeebe_flow_order.or(self.zeebe_flow_order),
+            boundary_keys_in_activity_scope: given
+                .boundary_keys_in_activity_scope
+                .unwrap_or(self.boundary_keys_in_activity_scope),
+            ordered_inputs: given.ordered_inputs.unwrap_or(self.ordered_inputs),
+            ordered_outputs: given.ordered_outputs.unwrap_or(self.ordered_outputs),
+            resolves_group_names: given
+                .resolves_group_names
+                .unwrap_or(self.resolves_group_names),
+            expression_steps_max: given
+                .expression_steps_max
+                .unwrap_or(self.expression_steps_max),
+            ..self
+        }
+    }
+}
+
 impl EngineConfig {
+    /// The part of it that a cluster records.
+    pub(crate) fn settings(&self) -> Settings {
+        let rules = &self.rules;
+        Settings {
+            time_zone: zone_text(&self.time_zone),
+            zeebe_flow_order: rules.zeebe_flow_order,
+            has_unique_business_ids: Some(self.has_unique_business_ids),
+            boundary_keys_in_activity_scope: Some(rules.boundary_keys_in_activity_scope),
+            ordered_inputs: Some(rules.ordered_inputs),
+            ordered_outputs: Some(rules.ordered_outputs),
+            resolves_group_names: Some(rules.resolves_group_names),
+            expression_steps_max: Some(rules.expression_steps_max),
+        }
+    }
+
+    /// This configuration with the recorded settings in place of its own.
+    pub(crate) fn with(&self, recorded: &Settings) -> EngineConfig {
+        let zone = recorded.time_zone.as_deref().and_then(zone_named);
+        EngineConfig {
+            time_zone: zone.unwrap_or_else(|| self.time_zone.clone()),
+            rules: self.rules.with(recorded),
+            has_unique_business_ids: recorded
+                .has_unique_business_ids
+                .unwrap_or(self.has_unique_business_ids),
+            ..*self
+        }
+    }
+
     /// External inputs of expressions besides variables.
     pub(crate) fn environment(&self, context: &Context) -> Environment {
         let mut environment = Environment::at_epoch_millis(context.time, context.seed);

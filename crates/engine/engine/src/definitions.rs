@@ -199,6 +199,9 @@ impl Definition {
             // Its instances go on as they were deployed, and brokers of that release can follow.
             process.leave_out_additions();
         }
+        if stored.has_zeebe_order {
+            process.use_zeebe_order();
+        }
         Ok(Definition {
             key: Key(stored.process_definition_key),
             tenant: Tenant::from_stored(&stored.tenant),

@@ -27,7 +27,7 @@ use crate::processors;
 use crate::processors::channel::Received;
 use crate::remembered::Remembered;
 use crate::subject::{Subject, Unwatched, Watch};
-use crate::tables::{continuations, jobs};
+use crate::tables::{continuations, jobs, settings};
 use crate::{Context, EngineConfig, Outcome};
 
 pub use dry_run::Tried;
@@ -124,6 +124,9 @@ impl Failure {
 /// same results.
 #[derive(Debug)]
 pub struct Engine {
+    /// The configuration of this broker.
+    own_config: EngineConfig,
+    /// The same with the recorded settings.
     config: EngineConfig,
     definitions: Definitions,
     banned: Banned,
@@ -137,6 +140,7 @@ impl Engine {
     /// Creates an engine for a partition.
     pub fn new(config: EngineConfig) -> Engine {
         Engine {
+            own_config: config.clone(),
             config,
             definitions: Definitions::default(),
             banned: Banned::default(),
@@ -181,7 +185,7 @@ impl Engine {
     ) -> std::result::Result<Outcome, StateError> {
         self.subject = None;
         let buffers = std::mem::take(&mut self.buffers);
-        let (mut p, subject) = self.begin(txn, context);
+        let (mut p, subject) = self.begin(txn, context)?;
         p.reuse(buffers);
         run(&mut p, input, &mut Watched { watch, subject })?;
         let (outcome, buffers) = p.finish_with_buffers();
@@ -230,7 +234,7 @@ impl Engine {
                 again: None,
             });
         }
-        let (mut p, _) = self.begin(txn, context);
+        let (mut p, _) = self.begin(txn, context)?;
         let culprit = match culprit {
             Some(instance) if banned::can_be_banned(&mut p, instance)? => Some(instance),
             _ => None,
@@ -349,11 +353,21 @@ impl Engine {
         self.remembered = Remembered::default();
     }
 
+    fn read_settings(&mut self, state: &dyn Read) -> Result<()> {
+        if !self.remembered.has_read_settings {
+            let recorded = settings::get(state)?.unwrap_or_default();
+            self.config = self.own_config.with(&recorded);
+            self.remembered.has_read_settings = true;
+        }
+        Ok(())
+    }
+
     fn begin<'a>(
         &'a mut self,
         txn: &'a mut dyn Txn,
         context: &Context,
-    ) -> (Processing<'a>, &'a mut Option<Subject>) {
+    ) -> Result<(Processing<'a>, &'a mut Option<Subject>)> {
+        self.read_settings(txn)?;
         let processing = Processing::new(
             txn,
             &self.config,
@@ -362,7 +376,7 @@ impl Engine {
             &mut self.remembered,
             *context,
         );
-        (processing, &mut self.subject)
+        Ok((processing, &mut self.subject))
     }
 }
 
@@ -595,6 +609,7 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
         Of::Checkpoint(_) => to::checkpoint::process(p, command),
         Of::Purge(_) => to::purge::process(p, command),
         Of::Scale(_) => to::scale::process(p, command),
+        Of::Settings(_) => to::settings::process(p, command),
         Of::Identity(_) => to::identity::process(p, command),
         Of::Clock(_) => to::clock::process(p, command),
         Of::ClusterVariable(_) => to::cluster_variable::process(p, command),

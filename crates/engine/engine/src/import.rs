@@ -297,3 +297,8 @@ pub fn reserve_versions(
 pub fn key_counter(txn: &mut dyn Txn, counter: u64) {
     keys::set_given(txn, counter);
 }
+
+/// Records the settings with which processes behave as they did in the other system.
+pub fn settings(txn: &mut dyn Txn, settings: &values::Settings) {
+    crate::tables::settings::set(txn, settings);
+}

@@ -298,3 +298,9 @@ pub const RETRY_MULTIPLIER_MAX: f64 = 100.0;
 /// The latest due date of a rescheduled timer: the end of 9998, after which a cycle could not
 /// continue in every time zone.
 pub const DUE_DATE_MAX: i64 = 253_370_764_799_999;
+
+/// Processes of a deployment that get their own warning about the order of flows.
+pub const ORDER_WARNINGS_MAX: usize = 100;
+
+/// Elements that such a warning names, so that it stays readable.
+pub const ORDER_WARNING_ELEMENTS_MAX: usize = 50;

@@ -36,6 +36,8 @@ pub(crate) struct Remembered {
     pub any_suspended: Option<bool>,
     /// Whether tenants other than the default one are in use, if that is known.
     pub has_tenants: Option<bool>,
+    /// Whether the engine's configuration includes the recorded settings.
+    pub has_read_settings: bool,
     /// Whether a purge is running, if that is known.
     pub is_purging: Option<bool>,
     /// The number of partitions, if it is known.

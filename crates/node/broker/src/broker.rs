@@ -322,6 +322,11 @@ fn lead_on(
         shutdown::requested(stopped.clone()),
         observing,
     )));
+    let recording = crate::settings::record(Arc::clone(router), config.settings.clone());
+    work.push(tokio::spawn(unless(
+        shutdown::requested(stopped.clone()),
+        recording,
+    )));
     let listeners = &config.global_listeners;
     work.push(global_listeners::start(listeners, router, stopped));
     work.push(tokio::spawn(unless(
@@ -350,7 +355,7 @@ fn start_write_back() -> Result<Arc<WriteBack>, BrokerError> {
 
 /// Checks what is to happen to the backups by itself.
 pub fn keeper_settings(config: &BrokerConfig) -> Result<Arc<KeeperSettings>, BrokerError> {
-    let time_zone = time_zone::choose(config.time_zone.as_deref());
+    let time_zone = time_zone::choose(config.settings.time_zone.as_deref());
     Ok(Arc::new(KeeperSettings::new(&config.backup, time_zone)?))
 }
 

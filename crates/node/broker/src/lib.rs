@@ -37,6 +37,7 @@ mod rehearsal;
 mod replicas;
 mod scaling;
 mod servers;
+mod settings;
 mod standby;
 mod storage;
 mod store_peers;

@@ -282,6 +282,7 @@ fn refused(partition: u32, error: &BrokerError) -> RequestError {
             RequestError::Exhausted(format!("Partition {partition}: {message}"))
         }
         BrokerError::NotActive { message } => RequestError::Unavailable(message.clone()),
+        BrokerError::ConnectionLost { message } => RequestError::Lost(message.clone()),
         BrokerError::Timeout => RequestError::timed_out(&error.to_string()),
         _ => RequestError::Failed(error.to_string()),
     }

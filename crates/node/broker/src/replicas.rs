@@ -248,17 +248,14 @@ fn replica_config(shared: &Shared, id: PartitionId) -> ReplicaConfig {
         },
         controls_clock: shared.config.controls_clock,
         rules: Rules {
-            resolves_group_names: shared.config.resolves_group_names,
-            boundary_keys_in_activity_scope: shared.config.boundary_keys_in_activity_scope,
-            ordered_inputs: shared.config.ordered_inputs,
-            ordered_outputs: shared.config.ordered_outputs,
             variables_in_job_completed: shared.config.variables_in_job_completed,
             expression_steps_max: shared.config.expression_steps_max,
             expression_bytes_max: memory.expression(here),
             sampler: shared.config.sampler(),
             keys_above: shared.config.data.keys_above,
+            ..Rules::default().with(&shared.config.settings)
         },
-        has_unique_business_ids: shared.config.has_unique_business_ids,
+        has_unique_business_ids: shared.config.settings.has_unique_business_ids == Some(true),
     }
 }
 

@@ -1,4 +1,4 @@
-//! The time zone of timers and expressions.
+//! This broker's time zone: for its backup schedule, and for a cluster that has recorded none.
 
 use skep_engine::TimeZone;
 use tracing::{info, warn};
@@ -11,12 +11,12 @@ pub fn choose(configured: Option<&str>) -> TimeZone {
         None => TimeZone::try_system(),
     };
     let zone = zone.unwrap_or_else(|error| {
-        warn!(%error, "the time zone of this machine is unknown, so timers use UTC; set zeebe.broker.timeZone, for example to Europe/Berlin");
+        warn!(%error, "the time zone of this machine is unknown, so UTC is used; set zeebe.broker.timeZone, for example to Europe/Berlin");
         TimeZone::UTC
     });
     info!(
         time_zone = zone.iana_name().unwrap_or("of the machine"),
-        "timers use this time zone"
+        "this broker has this time zone"
     );
     zone
 }

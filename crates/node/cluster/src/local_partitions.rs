@@ -478,7 +478,9 @@ fn of_search(result: Result<Vec<u8>, QueryError>) -> NodeAnswer {
 }
 
 fn unanswered(partition: PartitionId) -> BrokerError {
-    let message = format!("partition {partition} stopped before it answered");
+    let message = format!(
+        "partition {partition} stopped before it answered; the command may or may not have been executed"
+    );
     BrokerError::ConnectionLost { message }
 }
 

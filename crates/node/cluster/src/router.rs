@@ -459,7 +459,9 @@ fn unanswered(error: RequestError) -> BrokerError {
     let message = error.to_string();
     match error {
         RequestError::NotSent(_) => BrokerError::Unavailable { message },
-        RequestError::Lost(_) => BrokerError::ConnectionLost { message },
+        RequestError::Lost(_) => BrokerError::ConnectionLost {
+            message: format!("{message}; the request may or may not have been executed"),
+        },
         RequestError::Timeout(_) => BrokerError::Timeout,
         // Both sides understand the request, so the only reason for a refusal is that there are too
         // many.

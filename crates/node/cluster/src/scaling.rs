@@ -303,7 +303,7 @@ fn refused(reason: &str) -> RequestError {
 }
 
 fn unconfirmed(error: ChangeError) -> RequestError {
-    RequestError::Unavailable(format!(
+    RequestError::Lost(format!(
         "The request is not confirmed: {error}. 'skep cluster changes' shows whether it has taken effect"
     ))
 }

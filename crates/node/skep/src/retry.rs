@@ -35,7 +35,8 @@ pub async fn with_retries<T>(
             }
             Err(status) => status,
         };
-        let lost = status.code() == Code::Unavailable;
+        // UNAVAILABLE is also the code of this program's own broken connection.
+        let lost = matches!(status.code(), Code::Aborted | Code::Unavailable);
         let refused = status.code() == Code::ResourceExhausted;
         if !(lost || refused) || Instant::now() >= deadline {
             return Answered {
@@ -71,7 +72,7 @@ mod tests {
     async fn only_transient_failures_are_retried() {
         let (answer, calls) = answered(&[Code::ResourceExhausted, Code::Ok]).await;
         assert!(answer.result.is_ok() && !answer.maybe_before && calls == 2);
-        let (answer, calls) = answered(&[Code::Unavailable, Code::NotFound]).await;
+        let (answer, calls) = answered(&[Code::Aborted, Code::NotFound]).await;
         assert_eq!(
             answer.result.map_err(|status| status.code()),
             Err(Code::NotFound)

@@ -43,6 +43,8 @@ impl Order {
 pub struct Ledger {
     pub sent: u32,
     pub orders: BTreeMap<u32, Order>,
+    /// The orders that were answered with a status that clients retry.
+    pub refused: Orders,
     /// Every state that a cluster was seen in.
     states: BTreeSet<Orders>,
 }
@@ -60,10 +62,16 @@ impl Ledger {
         Ok(())
     }
 
-    /// Drops the orders whose outcome is unknown: they may exist or not.
-    pub fn acknowledged(&self, mut orders: Orders) -> Orders {
+    /// Drops the orders whose outcome is unknown: they may exist or not. Refused ones must not.
+    pub fn acknowledged(&self, mut orders: Orders) -> Check<Orders> {
+        let executed = Vec::from_iter(orders.intersection(&self.refused));
+        ensure!(
+            executed.is_empty(),
+            "refusal",
+            "orders {executed:?} exist, although they were answered with 503"
+        );
         orders.retain(|number| self.orders.contains_key(number));
-        orders
+        Ok(orders)
     }
 
     pub fn record(&mut self, state: &Orders) {

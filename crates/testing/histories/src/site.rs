@@ -298,7 +298,12 @@ impl Site {
         let request = json!({"processDefinitionId": "order", "variables": variables});
         let key = match self.rest_of(broker).post("/v2/process-instances", &request) {
             Ok(created) => instance_key(&created)?,
-            Err(refusal) => return Ok(Err(refusal)),
+            Err(refusal) => {
+                if refusal.detail.contains("/v2/process-instances: 503 ") {
+                    ledger.refused.insert(number);
+                }
+                return Ok(Err(refusal));
+            }
         };
         ledger.acknowledge(
             number,
@@ -335,7 +340,7 @@ impl Site {
                 );
             }
         }
-        Ok(ledger.acknowledged(found))
+        ledger.acknowledged(found)
     }
 }
 

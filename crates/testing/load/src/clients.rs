@@ -369,7 +369,9 @@ async fn complete(
     let mut retries = 0;
     while let Err(status) = gateway.complete_job(request.clone()).await {
         match status.code() {
-            tonic::Code::Unavailable if RETRY_INTERVAL * retries < POLL_TIMEOUT => {
+            tonic::Code::Unavailable | tonic::Code::Aborted
+                if RETRY_INTERVAL * retries < POLL_TIMEOUT =>
+            {
                 retries += 1;
                 tokio::time::sleep(RETRY_INTERVAL).await;
             }

@@ -185,6 +185,7 @@ fn refusal(status: StatusCode, problem: &[u8]) -> Status {
             Code::ResourceExhausted
         }
         StatusCode::SERVICE_UNAVAILABLE => Code::Unavailable,
+        StatusCode::BAD_GATEWAY => Code::Aborted,
         StatusCode::NOT_FOUND => Code::NotFound,
         _ => Code::Unknown,
     };

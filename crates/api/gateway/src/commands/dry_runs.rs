@@ -41,7 +41,8 @@ pub async fn on_partition(
             match brokers.dry_run(partition, command).await {
                 Err(
                     error @ (BrokerError::PartitionLeaderMismatch { .. }
-                    | BrokerError::Unavailable { .. }),
+                    | BrokerError::Unavailable { .. }
+                    | BrokerError::ConnectionLost { .. }),
                 ) => obstacle = error,
                 tried => return tried,
             }

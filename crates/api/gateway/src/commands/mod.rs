@@ -33,6 +33,7 @@ pub mod waits;
 
 use std::convert::Infallible;
 use std::fmt::Display;
+use std::pin::Pin;
 use std::sync::Arc;
 
 use skep_dispatch::Brokers;
@@ -40,7 +41,7 @@ use skep_protocol::access::Rights;
 use skep_protocol::{Actor, Command, OperationReference, PartitionId, Tenant, names};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 pub use self::activation::{Activated, NotActivated, activate_on};
 use crate::access::{Admission, Caller};
@@ -51,6 +52,7 @@ use crate::failure::Failure;
 use crate::identity::DirectoryFeed;
 use crate::job_scopes::JobScopes;
 use crate::job_streams::JobStreams;
+use crate::limits::SHUTDOWN_ANSWER_WAIT;
 use crate::retry;
 use crate::routing::{self, RoundRobin};
 
@@ -171,6 +173,23 @@ impl Gateway {
             taken.inspect_err(|_| self.config.calls.count_rate_limited(&tenant))?;
         }
         Ok(tenant)
+    }
+
+    /// Runs the handler of a request, unless the server has to stop before it ends.
+    pub async fn unless_abandoned<T, E: From<Failure>>(
+        &self,
+        handler: Pin<&mut impl Future<Output = Result<T, E>>>,
+    ) -> Result<T, E> {
+        let abandoned = async {
+            // `self` has the sender.
+            let _ = self.stop.subscribe().wait_for(|stopped| *stopped).await;
+            Box::pin(sleep(SHUTDOWN_ANSWER_WAIT)).await;
+        };
+        tokio::select! {
+            biased;
+            result = handler => result,
+            () = abandoned => Err(Failure::Abandoned.into()),
+        }
     }
 
     /// Sends a command to a partition. Returns the event.

@@ -31,6 +31,7 @@ use crate::limits::{
     CLIENT_TIMEOUT_MAX, DUPLICATE_RETURN_TIMEOUT_MS, HAND_BACK_PARALLEL_MAX, OVERSIZE_JOB_PAUSE,
     POLL_MARGIN, WITHHELD_ROUNDS_MAX,
 };
+use crate::outcome::Outcome;
 use crate::pollers::PollerId;
 use crate::routing;
 
@@ -188,13 +189,14 @@ impl<J: ClientJob> Poll<J> {
         mut delivered: i32,
     ) -> Result<Found, Broken> {
         let wanted = self.wanted.max_jobs_to_activate;
-        let mut exhausted = false;
+        let (mut exhausted, mut is_in_doubt) = (false, false);
         for partition in partitions {
             match self.ask_partition(partition, wanted, &mut delivered).await {
                 Ok(()) => {}
                 Err(Unanswered::Broken(broken)) => return Err(broken),
                 Err(Unanswered::Skipped(error)) => {
                     exhausted = matches!(error, BrokerError::ResourceExhausted { .. });
+                    is_in_doubt |= matches!(Outcome::from(&error), Outcome::Unknown(_));
                     debug!(%partition, job_type = self.wanted.job_type, %error, "no jobs from this partition");
                 }
             }
@@ -202,7 +204,7 @@ impl<J: ClientJob> Poll<J> {
                 return Ok(Found::AllWanted);
             }
         }
-        match (delivered, exhausted) {
+        match (delivered, exhausted && !is_in_doubt) {
             (0, true) => {
                 let job_type = self.wanted.job_type.clone();
                 Err(Broken::Failed(Failure::ActivationExhausted(job_type)))

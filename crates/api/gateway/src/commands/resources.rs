@@ -9,6 +9,7 @@ use skep_protocol::{
 };
 use skep_query::{Answer, Condition, Entity, Question, Search};
 use tokio::time::timeout_at;
+use tracing::warn;
 
 use super::{Gateway, Terms, check_name};
 use crate::failure::Failure;
@@ -35,7 +36,13 @@ pub async fn deploy(
     let deployed = gateway.on_partition(DEPLOYMENT_PARTITION, &command, terms.deadline);
     let event = deployed.await?;
     match event.value {
-        RecordValue::Deployment(created) => Ok((event.key, created)),
+        RecordValue::Deployment(created) => {
+            // Stock clients show no warnings.
+            for warning in &created.warnings {
+                warn!(deployment = event.key.0, "{warning}");
+            }
+            Ok((event.key, created))
+        }
         _ => Err(Failure::unexpected_answer("CREATE", &event)),
     }
 }

@@ -30,6 +30,7 @@ pub use multipart::percent_decoded;
 pub use problem::Problem;
 
 use std::future::Future;
+use std::pin::pin;
 use std::sync::Arc;
 
 use axum::Router;
@@ -232,8 +233,7 @@ async fn serve(
     let begun = Instant::now();
     let (mut head, body) = request.into_parts();
     let uri = head.uri.clone();
-    let console = served.console.clone();
-    let mut visit = Visit::default();
+    let (console, mut visit) = (served.console.clone(), Visit::default());
     let route = place.and_then(|place| served.routes.get(place));
     let config = &served.gateway.config;
     let answered = async {
@@ -283,7 +283,8 @@ async fn serve(
             incomplete: Arc::default(),
         };
         let incomplete = Arc::clone(&asked.incomplete);
-        let marked = incomplete.mark(handler(asked, body, stream).await);
+        let handling = pin!(handler(asked, body, stream));
+        let marked = incomplete.mark(served.gateway.unless_abandoned(handling).await);
         let response = standard_fields::limit(fields, marked.await?).await?;
         let is_read = head.method.is_safe() || uri.path().ends_with("/search");
         unsent::count(&config.capacity.memory, response, is_read).await

@@ -4,13 +4,11 @@ use std::fmt::Write as _;
 
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use skep_auth::Denied;
-use skep_protocol::RejectionType;
 use skep_protocol::access::Forbidden;
-use tonic::Code;
 
 use super::shape::answers;
 use crate::failure::Failure;
+use crate::outcome::{Doubt, Outcome};
 
 /// Why a request failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,6 +66,12 @@ impl Problem {
         Problem::new(StatusCode::NOT_FOUND, "NOT_FOUND", detail)
     }
 
+    /// A part of the request has been executed, or may have been.
+    pub fn interrupted(detail: impl Into<String>) -> Problem {
+        let (_, status, title) = Outcome::Unknown(Doubt::Interrupted).statuses();
+        Problem::new(status, title, detail)
+    }
+
     /// The cluster does not offer this.
     pub fn forbidden(detail: impl Into<String>) -> Problem {
         Problem::of_http(StatusCode::FORBIDDEN, detail)
@@ -114,36 +118,10 @@ impl Problem {
 
 impl From<Failure> for Problem {
     fn from(failure: Failure) -> Problem {
-        let (status, title) = match &failure {
-            Failure::Rejected { rejection, .. } => {
-                let status = match rejection.rejection_type {
-                    RejectionType::NotFound => StatusCode::NOT_FOUND,
-                    RejectionType::InvalidState | RejectionType::AlreadyExists => {
-                        StatusCode::CONFLICT
-                    }
-                    RejectionType::InvalidArgument | RejectionType::ExceededBatchRecordSize => {
-                        StatusCode::BAD_REQUEST
-                    }
-                    RejectionType::Forbidden => StatusCode::FORBIDDEN,
-                    RejectionType::ResourceExhausted => StatusCode::SERVICE_UNAVAILABLE,
-                    RejectionType::ProcessingError => StatusCode::INTERNAL_SERVER_ERROR,
-                };
-                (status, rejection.rejection_type.name())
-            }
-            Failure::Denied(Denied::TooOften) => {
-                (StatusCode::TOO_MANY_REQUESTS, "RESOURCE_EXHAUSTED")
-            }
-            failure => match failure.code() {
-                Code::Unauthenticated => (StatusCode::UNAUTHORIZED, "UNAUTHENTICATED"),
-                Code::FailedPrecondition => (StatusCode::CONFLICT, "INVALID_STATE"),
-                Code::PermissionDenied => (StatusCode::FORBIDDEN, "FORBIDDEN"),
-                Code::InvalidArgument => (StatusCode::BAD_REQUEST, "INVALID_ARGUMENT"),
-                Code::NotFound => (StatusCode::NOT_FOUND, "NOT_FOUND"),
-                Code::ResourceExhausted => (StatusCode::SERVICE_UNAVAILABLE, "RESOURCE_EXHAUSTED"),
-                Code::Unavailable => (StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE"),
-                Code::DeadlineExceeded => (StatusCode::GATEWAY_TIMEOUT, "DEADLINE_EXCEEDED"),
-                _ => (StatusCode::INTERNAL_SERVER_ERROR, "INTERNAL"),
-            },
+        let (_, status, title) = failure.outcome().statuses();
+        let title = match &failure {
+            Failure::Rejected { rejection, .. } => rejection.rejection_type.name(),
+            _ => title,
         };
         Problem::new(status, title, failure.text())
     }

@@ -15,6 +15,7 @@ mod stream_jobs;
 pub mod topology;
 mod variables;
 
+use std::pin::pin;
 use std::sync::Arc;
 
 use prost::Message;
@@ -28,6 +29,7 @@ use crate::commands::{Gateway, Terms};
 use crate::failure::Failure;
 use crate::grpc::{Call, Running};
 use crate::limits::{CLIENT_TIMEOUT_MAX, CONDITIONS_BYTES_MAX, POLL_HEADER_DELAY};
+use crate::outcome;
 use crate::trace_context;
 
 pub const SERVICE: &str = "gateway_protocol.Gateway";
@@ -76,10 +78,15 @@ macro_rules! calls {
 
 macro_rules! unary {
     ($gateway:ident, $caller:ident, $call:ident, $rule:expr, $handler:path $(, $finish:expr)?) => {
-        $call.unary($gateway.config.max_message_size, move |request| {
-            checked($rule, $caller, request, move |caller, request| async move {
+        $call.unary($gateway.config.max_message_size, move |request: Request<_>| async move {
+            let retries_timeouts = outcome::retries_timeouts(request.metadata());
+            let handler = pin!(checked($rule, $caller, request, move |caller, request| async move {
                 $handler($gateway, &caller, request).await.map(Response::new)$(.map(|it| $finish($gateway, it)))?
-            })
+            }));
+            match $gateway.unless_abandoned(handler).await {
+                Err(status) if retries_timeouts => Err(outcome::without_timeout(status)),
+                answer => answer,
+            }
         })
     };
 }
@@ -112,7 +119,7 @@ calls! {
     "CreateProcessInstanceWithResult", CREATE, unary(instances::create_with_result);
     "DeleteResource", Rule::Engine(R::Resource, P::DeleteProcess), unary(resources::delete);
     "DeployProcess", Rule::All(R::Resource, P::Create), unary(resources::deploy_processes);
-    "DeployResource", Rule::All(R::Resource, P::Create), unary(resources::deploy);
+    "DeployResource", Rule::All(R::Resource, P::Create), unary(resources::deploy, resources::with_warnings);
     "EvaluateConditional", CREATE, unary(conditionals::evaluate);
     "EvaluateDecision", Rule::Engine(R::DecisionDefinition, P::CreateDecisionInstance), unary(decisions::evaluate);
     "FailJob", UPDATE, unary(jobs::fail);

@@ -2,12 +2,14 @@
 
 use skep_protocol::Tenant;
 use skep_protocol::values::{self, DeploymentResource};
-use tonic::{Request, Status};
+use tonic::metadata::MetadataValue;
+use tonic::{Request, Response, Status};
 
 use super::{enter_tenant, terms};
 use crate::access::Caller;
 use crate::commands::{Gateway, check_name, resources};
 use crate::failure::Failure;
+use crate::limits::WARNINGS_BYTES_MAX;
 use crate::proto::batch_operation_created_result::BatchOperationTypeEnum;
 use crate::proto::{
     BatchOperationCreatedResult, DecisionMetadata, DecisionRequirementsMetadata,
@@ -20,7 +22,7 @@ pub async fn deploy(
     gateway: &Gateway,
     caller: &Caller,
     request: Request<DeployResourceRequest>,
-) -> Result<DeployResourceResponse, Status> {
+) -> Result<(DeployResourceResponse, Vec<String>), Status> {
     let terms = terms(gateway, caller, &request, None);
     let request = request.into_inner();
     let tenant = enter_tenant(gateway, caller, "DeployResource", &request.tenant_id)?;
@@ -37,12 +39,36 @@ pub async fn deploy(
             resource: resource.content,
         })
         .collect();
-    let (key, created) = resources::deploy(gateway, deployed, terms).await?;
-    Ok(DeployResourceResponse {
+    let (key, mut created) = resources::deploy(gateway, deployed, terms).await?;
+    let warnings = std::mem::take(&mut created.warnings);
+    let response = DeployResourceResponse {
         key: key.0,
         deployments: deployments(created, &tenant),
         tenant_id: tenant.id().to_owned(),
-    })
+    };
+    Ok((response, warnings))
+}
+
+/// Moves the warnings of a deployment to the metadata, since Zeebe's message has no field for them.
+pub fn with_warnings<T>(_: &Gateway, response: Response<(T, Vec<String>)>) -> Response<T> {
+    let (message, warnings) = response.into_inner();
+    let mut response = Response::new(message);
+    let mut bytes = 0;
+    for warning in &warnings {
+        bytes += warning.len();
+        let text = match bytes <= WARNINGS_BYTES_MAX {
+            true => warning,
+            false => "The gateway's log has further warnings about this deployment",
+        };
+        let value = MetadataValue::from_bytes(text.as_bytes());
+        response
+            .metadata_mut()
+            .append_bin("skep-warning-bin", value);
+        if bytes > WARNINGS_BYTES_MAX {
+            break;
+        }
+    }
+    response
 }
 
 /// Refuses files that the engine only keeps: the answer could not tell their keys. The REST API

@@ -24,6 +24,7 @@ use crate::failure::Failure;
 use crate::limits::{
     CLIENT_TIMEOUT_MAX, DOCUMENT_ATTEMPT_TIMEOUT, DOCUMENT_COMMANDS_MAX, DOCUMENT_RETRY_PAUSE,
 };
+use crate::outcome::Outcome;
 use crate::retry;
 
 /// Partitions that have a queue of their own; further ones share these.
@@ -81,6 +82,8 @@ impl Replicated {
         } else {
             self.timeout
         };
+        // A refusal of a later attempt says nothing about an unanswered one.
+        let mut unanswered = None;
         loop {
             let until = deadline.min(Instant::now() + attempt);
             let failure =
@@ -95,7 +98,8 @@ impl Replicated {
                 };
             let may_retry = match &failure {
                 Failure::Broker(BrokerError::ResourceExhausted { .. })
-                | Failure::InactivePartition(_) => true,
+                | Failure::InactivePartition(_)
+                | Failure::Undelivered(_) => true,
                 Failure::Broker(BrokerError::ConnectionLost { .. }) => is_idempotent,
                 Failure::TimedOut(_) => {
                     // The leader may only be slow.
@@ -105,7 +109,10 @@ impl Replicated {
                 _ => false,
             };
             if !may_retry || Instant::now() + DOCUMENT_RETRY_PAUSE >= deadline {
-                return Err(failure.into());
+                return Err(unanswered.unwrap_or(failure).into());
+            }
+            if matches!(failure.outcome(), Outcome::Unknown(_)) {
+                unanswered = Some(failure);
             }
             sleep(DOCUMENT_RETRY_PAUSE).await;
         }

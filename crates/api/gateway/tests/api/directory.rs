@@ -320,10 +320,10 @@ async fn revocation_succeeds_only_when_every_partition_has_it() {
         assert_eq!(outcome(&feed, Create, id).await, "Ok");
     }
     for (intent, start) in [
-        (Update, "Unavailable: The change is stored"),
-        (Update, "Unavailable: The change is stored"),
-        (Delete, "Unavailable: The change is stored"),
-        (Delete, "Unavailable: There is no user 'ann'"),
+        (Update, "Aborted: The change is stored"),
+        (Update, "Aborted: The change is stored"),
+        (Delete, "Aborted: The change is stored"),
+        (Delete, "Aborted: There is no user 'ann'"),
     ] {
         let text = outcome(&feed, intent, "ann").await;
         assert!(
@@ -351,10 +351,7 @@ async fn revocation_fails_if_partition_1_cannot_confirm_it() {
     // Partition 1 still executes the command, and answers nothing afterwards.
     cluster.state().down = vec![1, 2];
     let text = outcome(&feed, Delete, "ann").await;
-    assert!(
-        text.starts_with("Unavailable: The change is stored"),
-        "{text}"
-    );
+    assert!(text.starts_with("Aborted: The change is stored"), "{text}");
     assert!(feed.current().is_err());
 }
 

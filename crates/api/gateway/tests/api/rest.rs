@@ -298,7 +298,7 @@ async fn rejection_has_its_http_status_and_the_text_of_grpc() {
 }
 
 #[tokio::test]
-async fn broker_errors_become_503_504_or_500() {
+async fn broker_errors_say_whether_the_command_may_have_run() {
     let message = || "it cannot".to_owned();
     let cases = [
         (
@@ -308,14 +308,14 @@ async fn broker_errors_become_503_504_or_500() {
         ),
         (
             BrokerError::ConnectionLost { message: message() },
-            503,
-            "UNAVAILABLE",
+            502,
+            "ABORTED",
         ),
         // Retried until the time is over.
         (
             BrokerError::Unavailable { message: message() },
-            504,
-            "DEADLINE_EXCEEDED",
+            503,
+            "UNAVAILABLE",
         ),
         (BrokerError::Timeout, 504, "DEADLINE_EXCEEDED"),
         (

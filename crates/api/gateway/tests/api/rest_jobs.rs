@@ -198,7 +198,10 @@ async fn older_java_clients_get_only_fields_that_they_know() {
     let answer = rest
         .call_with(&deploying, "POST", "/v2/deployments", file)
         .await;
-    assert_eq!(names(&answer.body), "deploymentKey deployments tenantId");
+    assert_eq!(
+        names(&answer.body),
+        "deploymentKey deployments tenantId warnings"
+    );
     let new = r#"{"processDefinitionId": "p"}"#;
     let answer = rest
         .call_with(agent, "POST", "/v2/process-instances", new)

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use crate::support::*;
@@ -90,7 +91,7 @@ async fn broker_errors_have_their_codes() {
         ),
         (
             BrokerError::ConnectionLost { message: message() },
-            Code::Unavailable,
+            Code::Aborted,
             "the text",
         ),
         (
@@ -437,7 +438,7 @@ async fn command_is_retried_until_its_partition_has_a_leader() {
 }
 
 #[tokio::test]
-async fn partition_without_a_leader_times_out_with_the_reason() {
+async fn partition_without_a_leader_is_unavailable_with_the_reason() {
     let config = GatewayConfig {
         request_timeout: Duration::from_millis(50),
         ..GatewayConfig::default()
@@ -450,11 +451,11 @@ async fn partition_without_a_leader_times_out_with_the_reason() {
         .complete_job(complete(key(1, 1), ""))
         .await
         .unwrap_err();
-    assert_eq!(status.code(), Code::DeadlineExceeded);
+    assert_eq!(status.code(), Code::Unavailable);
     assert!(
         status
             .message()
-            .starts_with("Time out between gateway and broker: COMPLETE"),
+            .starts_with("COMPLETE could not be brought"),
         "{}",
         status.message()
     );
@@ -587,4 +588,69 @@ async fn messages_go_to_the_partition_of_their_correlation_key() {
         .map(|(partition, _)| *partition)
         .collect();
     assert_eq!(partitions, [1, 2, 1, 3].map(PartitionId));
+}
+
+#[tokio::test]
+async fn timeout_of_a_later_attempt_is_no_refusal() {
+    let attempts = AtomicU32::new(0);
+    let brokers = Fake::slow(1, move |partition, _| {
+        match attempts.fetch_add(1, Ordering::Relaxed) {
+            0 => Box::pin(std::future::ready(Err(
+                BrokerError::PartitionLeaderMismatch { partition },
+            ))),
+            _ => Box::pin(std::future::pending()),
+        }
+    });
+    let config = GatewayConfig {
+        request_timeout: Duration::from_millis(500),
+        ..GatewayConfig::default()
+    };
+    let mut served = start_with(brokers.clone(), config).await;
+    let status = served
+        .client
+        .complete_job(complete(key(1, 1), ""))
+        .await
+        .unwrap_err();
+    assert_eq!(
+        (status.code(), brokers.seen().len()),
+        (Code::DeadlineExceeded, 2)
+    );
+}
+
+#[tokio::test]
+async fn client_that_retries_timeouts_gets_aborted_instead() {
+    let served = start(Fake::new(1, |_, _| Err(BrokerError::Timeout))).await;
+    let endpoint = tonic::transport::Endpoint::from_shared(served.address.clone()).unwrap();
+    let endpoint = endpoint
+        .user_agent("camunda8-sdk-nodejs/8.8.13 grpc-node-js/1.14.0")
+        .unwrap();
+    let mut client = gateway_client::GatewayClient::new(endpoint.connect().await.unwrap());
+    let status = client
+        .create_process_instance(CreateProcessInstanceRequest::default())
+        .await
+        .unwrap_err();
+    assert_eq!(status.code(), Code::Aborted);
+}
+
+#[tokio::test]
+async fn stopping_gateway_answers_a_sent_command_with_aborted() {
+    let (sent, mut is_sent) = tokio::sync::mpsc::unbounded_channel();
+    let brokers = Fake::slow(1, move |_, _| {
+        sent.send(()).unwrap();
+        Box::pin(std::future::pending())
+    });
+    let mut served = start(brokers).await;
+    let request = CreateProcessInstanceWithResultRequest {
+        request_timeout: 600_000,
+        ..Default::default()
+    };
+    let stop = async {
+        is_sent.recv().await.unwrap();
+        served.stop.send(()).unwrap();
+    };
+    let (answer, ()) = tokio::join!(
+        served.client.create_process_instance_with_result(request),
+        stop
+    );
+    assert_eq!(answer.unwrap_err().code(), Code::Aborted);
 }

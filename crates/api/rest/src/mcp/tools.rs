@@ -199,8 +199,17 @@ impl Tool {
             ..Input::key(job)
         };
         api.send(&UPDATE_JOB, retry).await?;
-        api.send(&self.endpoint, Input::key(key)).await?;
-        Ok(done("incident", key, "resolved, and its job has one retry"))
+        match api.send(&self.endpoint, Input::key(key)).await {
+            Ok(_) => Ok(done("incident", key, "resolved, and its job has one retry")),
+            Err(ToolError::Failed { status, detail, .. })
+                if status == StatusCode::SERVICE_UNAVAILABLE =>
+            {
+                let detail =
+                    format!("The job has one retry now, but its incident is still open. {detail}");
+                Err(Problem::interrupted(detail).into())
+            }
+            Err(error) => Err(error),
+        }
     }
 
     async fn assign(

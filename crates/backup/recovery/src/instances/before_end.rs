@@ -119,6 +119,7 @@ impl Replay {
     fn new(run: &Run, point: &Point, manifest: &PartitionManifest) -> Replay {
         let config = &run.restorer.config;
         let zone = config
+            .settings
             .time_zone
             .as_deref()
             .and_then(|name| TimeZone::get(name).ok());
@@ -136,17 +137,14 @@ impl Replay {
                 time_zone: zone.unwrap_or_else(TimeZone::system),
                 controls_clock: config.controls_clock,
                 rules: Rules {
-                    resolves_group_names: config.resolves_group_names,
-                    boundary_keys_in_activity_scope: config.boundary_keys_in_activity_scope,
-                    ordered_inputs: config.ordered_inputs,
-                    ordered_outputs: config.ordered_outputs,
                     variables_in_job_completed: config.variables_in_job_completed,
                     expression_steps_max: config.expression_steps_max,
                     expression_bytes_max: config.memory.expression(1),
                     sampler: None,
                     keys_above: config.data.keys_above,
+                    ..Rules::default().with(&config.settings)
                 },
-                has_unique_business_ids: config.has_unique_business_ids,
+                has_unique_business_ids: config.settings.has_unique_business_ids == Some(true),
             },
             wanted: BTreeSet::new(),
             unassigned: BTreeSet::new(),

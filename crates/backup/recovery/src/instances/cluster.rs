@@ -43,7 +43,7 @@ pub struct Refusal {
 impl From<Refusal> for PastError {
     fn from(refusal: Refusal) -> PastError {
         match refusal.status {
-            503 | 504 => PastError::Unreachable(refusal.detail),
+            502..=504 => PastError::Unreachable(refusal.detail),
             _ => PastError::Rejected(refusal.detail),
         }
     }

@@ -98,7 +98,7 @@ impl Plan {
         if self.has_index {
             self.check_successors(restorer).await?;
         }
-        self.check_rivals(restorer.config.has_unique_business_ids);
+        self.check_rivals(restorer.config.settings.has_unique_business_ids == Some(true));
         Ok(())
     }
 
@@ -160,7 +160,9 @@ impl Plan {
                 {
                     continue;
                 }
-                if other.is_running() && restorer.config.has_unique_business_ids {
+                if other.is_running()
+                    && restorer.config.settings.has_unique_business_ids == Some(true)
+                {
                     candidate.refuse(format!("active process instance '{key}' has its business id. Cancel that instance first"));
                 } else if millis(&other.start_date) >= i64::try_from(own.restore_point.time_ms).ok()
                 {

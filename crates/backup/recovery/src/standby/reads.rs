@@ -141,17 +141,14 @@ impl StandbyData {
             time_zone: self.time_zone.clone(),
             controls_clock: config.controls_clock,
             rules: Rules {
-                resolves_group_names: config.resolves_group_names,
-                boundary_keys_in_activity_scope: config.boundary_keys_in_activity_scope,
-                ordered_inputs: config.ordered_inputs,
-                ordered_outputs: config.ordered_outputs,
                 variables_in_job_completed: config.variables_in_job_completed,
                 expression_steps_max: config.expression_steps_max,
                 expression_bytes_max: config.memory.expression(config.local_partitions()),
                 sampler: None,
                 keys_above: config.data.keys_above,
+                ..Rules::default().with(&config.settings)
             },
-            has_unique_business_ids: config.has_unique_business_ids,
+            has_unique_business_ids: config.settings.has_unique_business_ids == Some(true),
         })
     }
 

@@ -136,6 +136,7 @@ fn deployed(
                 process_definition_key: key.0,
                 version_tag,
                 is_whole: true,
+                has_zeebe_order: true,
             }))
         }
         DefinitionType::Requirements => {

@@ -140,6 +140,7 @@ pub(crate) fn cluster(
             &mut rows,
             conversion.last_keys[partition.id as usize - 1].counter(),
         );
+        import::settings(&mut rows, &differences::settings());
         conversion.write(partition.id, &rows)?;
     }
     finish(conversion)

@@ -1,5 +1,6 @@
 //! Versions, decisions, forms and tenants.
 
+use skep_bpmn::builder::ProcessBuilder;
 use skep_protocol::{Command, DeploymentIntent, Key, RecordValue, Tenant, values};
 
 use crate::harness::{ON_1, Skep, process, start, task, with_task};
@@ -43,6 +44,21 @@ fn deploy(skep: &mut Skep, name: &str, content: &str) -> (i64, i32) {
 }
 
 scenarios! {
+    imported_and_later_versions_have_zeebes_order in 1..=8, |z| {
+        let choice = |begin: ProcessBuilder, last: &str| {
+            let first = begin.exclusive_gateway("choice").condition("=true").end_at("first");
+            first.move_to("choice").condition("=true").end_at(last)
+        };
+        let instance = start(z, &choice(with_task(), "last"));
+        let (_, job) = task(z, instance, "task");
+        move |skep: &mut Skep| {
+            skep.complete(job, "{}");
+            deploy(skep, "p.bpmn", &choice(process(), "later").xml());
+            skep.create(2, "p", "{}");
+            assert_eq!(["first", "last", "later"].map(|end| skep.completed(end)), [0, 1, 1]);
+        }
+    }
+
     only_a_changed_process_gets_a_new_version in 1..=8, |z| {
         let old = start(z, &with_task().end_at("old"));
         let (_, job) = task(z, old, "task");

@@ -24,6 +24,7 @@ const OFF_BY_DEFAULT: &[ValueType] = &[
     ValueType::Purge,
     ValueType::RetryBackoff,
     ValueType::Scale,
+    ValueType::Settings,
     ValueType::TimerUpdate,
 ];
 

@@ -38,6 +38,11 @@ pub(super) const PROPERTIES: &[Property] = &[
         "Records that a partition may write in a second, 1 to 10000000. While it writes more, commands of clients are refused, except those that make room.",
     ),
     key(
+        "zeebe.broker.processing.flowOrder",
+        "",
+        "Order in which newly deployed processes take flows and boundary events: DOCUMENT from first to last, or ZEEBE from last to first. The cluster records it: without a value, the recorded one stays, at first DOCUMENT with a warning at each deployment where it matters, or ZEEBE after an import.",
+    ),
+    key(
         "zeebe.broker.processing.maxStepsWithoutWait",
         "1000000",
         "Elements that a process instance may activate without waiting before a loop in it gets an incident; at least 100.",

@@ -6,7 +6,7 @@ pub(super) const PROPERTIES: &[Property] = &[
     key(
         "camunda.expression.maxSteps",
         "",
-        "Steps after which the evaluation of an expression or decision fails, at least 10000. If neither this nor the timeout is given, 50000000; if both are, the lower limit applies. The same on all brokers.",
+        "Steps after which the evaluation of an expression or decision fails, at least 10000. If the timeout is given too, the lower limit applies. The cluster records it: without a value, the recorded one stays, at first 50000000.",
     ),
     key(
         "camunda.expression.timeout",
@@ -15,8 +15,8 @@ pub(super) const PROPERTIES: &[Property] = &[
     ),
     key(
         "camunda.processing.evaluateBoundaryEventCorrelationKeyInActivityScope",
-        "true",
-        "Whether the correlation key of a boundary event is evaluated with the input mappings of its activity. false as up to Zeebe 8.9. The same on all brokers.",
+        "",
+        "Whether the correlation key of a boundary event is evaluated with the input mappings of its activity. false as up to Zeebe 8.9. The cluster records it: without a value, the recorded one stays, at first true, or false after an import.",
     ),
     key(
         "camunda.processing.engine.job.includeVariablesInJobCompletedEvent",
@@ -25,18 +25,18 @@ pub(super) const PROPERTIES: &[Property] = &[
     ),
     key(
         "camunda.processing.engine.mappings.inputMode",
-        "COMBINED",
-        "COMBINED evaluates the input mappings of an element as one context, and ORDERED one after the other. The same on all brokers; release 0.2.0 ignores it.",
+        "",
+        "COMBINED evaluates the input mappings of an element as one context, and ORDERED one after the other. The cluster records it: without a value, the recorded one stays, at first COMBINED.",
     ),
     key(
         "camunda.processing.engine.mappings.outputMode",
-        "COMBINED",
+        "",
         "The same for output mappings.",
     ),
     key(
         "camunda.processInstanceCreation.businessIdUniquenessEnabled",
-        "false",
-        "Whether a process instance is refused whose business id another active instance of the process has. The same on all brokers.",
+        "",
+        "Whether a process instance is refused whose business id another active instance of the process has. The cluster records it: without a value, the recorded one stays, at first false.",
     ),
     key(
         "camunda.secrets.stores.file.default.path",

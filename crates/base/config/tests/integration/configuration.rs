@@ -60,10 +60,12 @@ fn the_environment_overrides_the_file_and_names_are_relaxed() {
 #[test]
 fn rules_can_be_kept_as_they_were_up_to_8_9() {
     let now = config("", &[]).unwrap();
-    assert!(now.boundary_keys_in_activity_scope && !now.variables_in_job_completed);
+    assert_eq!(now.settings, Default::default());
+    assert!(!now.variables_in_job_completed);
     let yaml = "camunda:\n  processing:\n    evaluate-boundary-event-correlation-key-in-activity-scope: false\n    engine:\n      job:\n        include-variables-in-job-completed-event: true\n";
     let former = config(yaml, &[]).unwrap();
-    assert!(!former.boundary_keys_in_activity_scope && former.variables_in_job_completed);
+    assert_eq!(former.settings.boundary_keys_in_activity_scope, Some(false));
+    assert!(former.variables_in_job_completed);
 }
 
 #[test]
@@ -518,9 +520,12 @@ fn leaders_may_be_silent_for_several_heartbeats() {
 #[test]
 fn a_time_zone_has_a_name_that_exists() {
     let read = |name| config("", &[("ZEEBE_BROKER_TIMEZONE", name)]);
-    assert_eq!(config("", &[]).unwrap().time_zone, None);
+    assert_eq!(config("", &[]).unwrap().settings.time_zone, None);
     for name in ["Europe/Berlin", "UTC"] {
-        assert_eq!(read(name).unwrap().time_zone.as_deref(), Some(name));
+        assert_eq!(
+            read(name).unwrap().settings.time_zone.as_deref(),
+            Some(name)
+        );
     }
     let error = read("Europe/Atlantis").unwrap_err().to_string();
     let told =

@@ -25,6 +25,12 @@ pub struct Deployment {
     /// first release do not.
     #[prost(bool, tag = "7")]
     pub is_readable: bool,
+    /// The settings that every partition records with it, if the cluster had none.
+    #[prost(message, optional, boxed, tag = "8")]
+    pub settings: Option<Box<super::Settings>>,
+    /// What the client should know about the new definitions; only in the response.
+    #[prost(string, repeated, tag = "9")]
+    pub warnings: Vec<String>,
 }
 
 /// One resource.
@@ -65,6 +71,9 @@ pub struct ProcessMetadata {
     /// The deployment that created this version; for a duplicate, an earlier deployment.
     #[prost(int64, tag = "8")]
     pub deployment_key: i64,
+    /// See [`Process::has_zeebe_order`].
+    #[prost(bool, tag = "9")]
+    pub has_zeebe_order: bool,
 }
 
 /// A process definition.
@@ -107,4 +116,7 @@ pub struct Process {
     /// Its tenant in stored form: empty for the default tenant.
     #[prost(string, tag = "12")]
     pub tenant: String,
+    /// Whether its flows and boundary events are taken from last to first, as in Zeebe.
+    #[prost(bool, tag = "13")]
+    pub has_zeebe_order: bool,
 }

@@ -27,6 +27,7 @@ mod purge;
 mod resource;
 mod retry_backoff;
 mod scale;
+mod settings;
 mod timer_update;
 mod user_task;
 mod variable;
@@ -55,6 +56,7 @@ pub use purge::*;
 pub use resource::*;
 pub use retry_backoff::*;
 pub use scale::*;
+pub use settings::*;
 pub use timer_update::*;
 pub use user_task::*;
 pub use variable::*;
@@ -134,7 +136,7 @@ record_values! {
     BufferedCommand(BufferedCommand), Document(StoredDocument), Purge(Purge),
     ClusterVariable(ClusterVariable), Expression(Expression), SecretReference(SecretReference),
     AsyncRequest(AsyncRequest), GlobalListener(GlobalListener), GlobalListenerBatch(GlobalListenerBatch),
-    TimerUpdate(TimerUpdate), RetryBackoff(RetryBackoff), Scale(Scale),
+    TimerUpdate(TimerUpdate), RetryBackoff(RetryBackoff), Scale(Scale), Settings(Settings),
     AgentDefinition(AgentDefinition), AgentInstance(AgentInstance), AgentHistory(AgentHistory), Identity(Identity);
     User, Group, Role, Tenant, MappingRule, Authorization: Box<IdentityEntry>
 }

@@ -24,6 +24,7 @@ pub struct Process {
     pub flows: Vec<Flow>,
     /// Forms embedded in the process; user tasks refer to them by `camunda-forms:bpmn:ID`.
     pub user_task_forms: Vec<UserTaskForm>,
+    pub(crate) has_zeebe_order: bool,
     pub(crate) elements_by_id: BTreeMap<Arc<str>, ElementIndex>,
     pub(crate) flows_by_id: BTreeMap<Arc<str>, FlowIndex>,
 }

@@ -140,8 +140,8 @@ pub(super) fn of(command: &Command) -> Rule<'_> {
         | Of::MessageSubscription(_) | Of::Process(_) | Of::ProcessEvent(_)
         | Of::ProcessInstanceBatch(_) | Of::ProcessInstanceResult(_)
         | Of::ProcessMessageSubscription(_) | Of::Purge(_) | Of::Resource(_)
-        | Of::RuntimeInstruction(_) | Of::Scale(_) | Of::SignalSubscription(_) | Of::Timer(_)
-        | Of::Variable(_) | Of::Identity(_) | Of::User(_) | Of::Group(_) | Of::Role(_)
+        | Of::RuntimeInstruction(_) | Of::Scale(_) | Of::Settings(_) | Of::SignalSubscription(_)
+        | Of::Timer(_) | Of::Variable(_) | Of::Identity(_) | Of::User(_) | Of::Group(_) | Of::Role(_)
         | Of::Tenant(_) | Of::MappingRule(_) | Of::Authorization(_) => INTERNAL,
     }
 }

@@ -10,8 +10,8 @@ use skep_protocol::{
 use skep_state::{Read, StateError};
 
 use crate::behaviours::{
-    agents, condition_starts, forms as form_behaviour, linked_resources, message_starts, signals,
-    timer_starts, timers,
+    agents, condition_starts, forms as form_behaviour, linked_resources, message_starts, settings,
+    signals, timer_starts, timers,
 };
 use crate::processing::{Processing, Result};
 use crate::tables::{decisions, distributions, forms, plain_resources, processes};
@@ -67,6 +67,9 @@ pub(crate) fn is_known(p: &Processing, new: &values::Deployment) -> Result<bool>
 /// Stores resources and definitions.
 pub(crate) fn keep(p: &mut Processing, key: Key, new: &values::Deployment) -> Result<()> {
     p.mark_tenant_in_use();
+    if let Some(recorded) = &new.settings {
+        settings::record(p, recorded);
+    }
     for resource in &new.resources {
         let name = &resource.resource_name;
         let definitions = definitions_in(new, name);
@@ -127,6 +130,7 @@ fn keep_process(
         version_tag: process.version_tag.clone(),
         drains: false,
         is_whole: true,
+        has_zeebe_order: process.has_zeebe_order,
     };
     if let Some(lost) = processes::superseded_by(p.txn, &definition)? {
         close_starts_of(p, lost.key())?;

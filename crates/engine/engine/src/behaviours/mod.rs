@@ -45,6 +45,7 @@ pub(crate) mod results;
 pub(crate) mod returns;
 pub(crate) mod runtime_instructions;
 pub(crate) mod secrets;
+pub(crate) mod settings;
 pub(crate) mod signals;
 pub(crate) mod start_names;
 pub(crate) mod start_requests;

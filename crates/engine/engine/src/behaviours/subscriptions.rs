@@ -54,6 +54,7 @@ fn awaited(instance: &ElementInstance) -> Vec<Awaited<'_>> {
             interrupting: true,
         });
     }
+    let own_count = found.len();
     for &index in instance.boundary_events() {
         let event = instance.process.element(index);
         if let ElementKind::BoundaryEvent(boundary) = &event.kind {
@@ -63,6 +64,7 @@ fn awaited(instance: &ElementInstance) -> Vec<Awaited<'_>> {
             });
         }
     }
+    let boundary_count = found.len() - own_count;
     for index in instance.event_sub_process_starts() {
         let event = instance.process.element(index);
         if let ElementKind::StartEvent(start) = &event.kind {
@@ -71,6 +73,9 @@ fn awaited(instance: &ElementInstance) -> Vec<Awaited<'_>> {
                 interrupting: start.interrupting,
             });
         }
+    }
+    if instance.process.has_zeebe_order() {
+        found[own_count..].rotate_left(boundary_count);
     }
     found
 }

@@ -68,6 +68,7 @@ impl Engine {
         if !is_signal && !is_decision && !is_repair(&command) {
             return Ok(Err(unsupported(command.intent)));
         }
+        self.read_settings(txn)?;
         let brought_back = definitions_in(&command);
         // What an evaluation remembers is true only if its transaction is kept.
         let (mut banned, mut remembered) = (self.banned.clone(), Remembered::default());

@@ -54,7 +54,7 @@ impl Engine {
         retry: Retry,
         follow_ups: usize,
     ) -> Result<Attempt> {
-        let (mut p, _) = self.begin(txn, context);
+        let (mut p, _) = self.begin(txn, context)?;
         p.retry = Some(retry);
         p.follow_ups_left = follow_ups;
         let evaluated = catch_unwind(AssertUnwindSafe(|| {

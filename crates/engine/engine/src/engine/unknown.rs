@@ -26,7 +26,7 @@ impl Read for Empty {
 pub(super) fn rejection(p: &Processing, command: &Command) -> Result<Rejection> {
     let mut engine = Engine::new(p.config.clone());
     let mut txn = Draft::new(&Empty);
-    let (mut scratch, _) = engine.begin(&mut txn, &p.context);
+    let (mut scratch, _) = engine.begin(&mut txn, &p.context)?;
     dispatch(&mut scratch, command)?;
     let last = scratch.outcome.records.pop();
     let rejection = last.and_then(|record| record.rejection);

@@ -8,6 +8,7 @@
 //! on all partitions.
 
 mod identity;
+mod order;
 mod resources;
 
 use std::borrow::Cow;
@@ -15,7 +16,7 @@ use std::borrow::Cow;
 use skep_protocol::{Command, DeploymentIntent, RecordValue, Rejection, values};
 
 pub(crate) use self::identity::checksum;
-use crate::behaviours::{deployments, distribution};
+use crate::behaviours::{deployments, distribution, settings};
 use crate::processing::{Processing, Result};
 
 /// Evaluates a DEPLOYMENT command: a client's, or one that the deployment partition has
@@ -36,7 +37,8 @@ fn create(p: &mut Processing, command: &Command, deployment: &values::Deployment
         refuse(p, command, deployment, rejection);
         return Ok(());
     }
-    let parsed = match resources::check(p, deployment) {
+    let checked = resources::check(p, deployment);
+    let parsed = match checked.and_then(|parsed| order::check(p, &parsed).map(|()| parsed)) {
         Ok(parsed) => parsed,
         Err(rejection) => {
             refuse(p, command, deployment, rejection);
@@ -45,11 +47,15 @@ fn create(p: &mut Processing, command: &Command, deployment: &values::Deployment
     };
     let key = p.next_key()?;
     let deployment = identity::identify(p, key, deployment, &parsed)?;
-    let new = deployments::new_part(&deployment);
+    let mut new = deployments::new_part(&deployment);
+    if !deployments::is_empty(&new) {
+        new.settings = settings::unrecorded(p, &values::Settings::default())?.map(Box::new);
+    }
     deployments::keep(p, key, &new)?;
     let mut created = deployment;
     deployments::clear_content(&mut created);
     p.event(key, DeploymentIntent::Created, created.clone());
+    created.warnings = order::warnings(p, &parsed, &new);
     p.respond(key, DeploymentIntent::Created, created);
     deployments::open_starts(p, &new)?;
     // If nothing is new, the other partitions have everything already, or will receive it.

@@ -41,6 +41,7 @@ pub(crate) mod resource_deletion;
 pub(crate) mod retry_backoff;
 pub(crate) mod scale;
 pub(crate) mod secret_reference;
+pub(crate) mod settings;
 pub(crate) mod signal;
 pub(crate) mod timer;
 pub(crate) mod timer_update;

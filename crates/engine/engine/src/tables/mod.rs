@@ -44,6 +44,7 @@ pub mod processes;
 pub mod purge;
 pub(crate) mod retry_backoffs;
 pub mod returned;
+pub mod settings;
 pub(crate) mod signal_subscriptions;
 pub(crate) mod start_timer_progress;
 pub mod suspensions;
@@ -173,6 +174,8 @@ tables! {
         pub const PLAIN_RESOURCES_BY_TAG: u8 = 102;
         /// Marks a state that has had definitions of tenants other than the default one.
         pub const TENANTS_IN_USE: u8 = 150;
+        /// The settings that the cluster has recorded.
+        pub const SETTINGS: u8 = 152;
     }
 
     GlobalForStartEvents {

@@ -527,6 +527,7 @@ impl Harness {
         crate::hierarchy::check(&self.records);
         let lasting = [
             prefix::KEYS,
+            prefix::SETTINGS,
             prefix::PROCESSES,
             prefix::LATEST_PROCESSES,
             prefix::PROCESS_VERSIONS,

@@ -25,6 +25,7 @@ mod escalations;
 mod event_based_gateway;
 mod event_sub_processes;
 mod execution_listeners;
+mod flow_order;
 mod format;
 mod gateways;
 mod given;

@@ -107,6 +107,7 @@ fn put_value(object: &mut Object<'_>, value: &RecordValue, key: Key) {
         | RecordValue::MappingRule(value)
         | RecordValue::Authorization(value) => identity::entry(object, value),
         RecordValue::Purge(value) => operations::purge(object, value),
+        RecordValue::Settings(value) => operations::settings(object, value),
         RecordValue::Scale(value) => operations::scale(object, value),
         RecordValue::TimerUpdate(value) => operations::timer_update(object, value),
         RecordValue::RetryBackoff(value) => operations::retry_backoff(object, value),

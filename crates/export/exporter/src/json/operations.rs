@@ -3,7 +3,7 @@
 use skep_protocol::values::{
     ActivateInstruction, Checkpoint, Clock, MappingInstruction, MoveInstruction,
     ProcessInstanceMigration, ProcessInstanceModification, Purge, ResourceDeletion, RetryBackoff,
-    Scale, TimerUpdate, VariableInstruction,
+    Scale, Settings, TimerUpdate, VariableInstruction,
 };
 
 use super::writer::Object;
@@ -166,6 +166,30 @@ pub(super) fn timer_update(object: &mut Object<'_>, value: &TimerUpdate) {
         .optional("processDefinitionKey", timer.process_definition_key)
         .text("targetElementId", &timer.target_element_id)
         .tenant();
+}
+
+pub(super) fn settings(object: &mut Object<'_>, value: &Settings) {
+    if let Some(zone) = &value.time_zone {
+        object.text("timeZone", zone);
+    }
+    for (name, flag) in [
+        ("zeebeFlowOrder", value.zeebe_flow_order),
+        ("uniqueBusinessIds", value.has_unique_business_ids),
+        (
+            "boundaryKeysInActivityScope",
+            value.boundary_keys_in_activity_scope,
+        ),
+        ("orderedInputs", value.ordered_inputs),
+        ("orderedOutputs", value.ordered_outputs),
+        ("resolvesGroupNames", value.resolves_group_names),
+    ] {
+        if let Some(flag) = flag {
+            object.boolean(name, flag);
+        }
+    }
+    if let Some(steps) = value.expression_steps_max {
+        object.number("expressionMaxSteps", steps as i64);
+    }
 }
 
 pub(super) fn retry_backoff(object: &mut Object<'_>, value: &RetryBackoff) {

@@ -230,7 +230,7 @@ impl Store {
     /// Deletes the backups that no rule keeps, or only says which these are.
     pub async fn clean(&self, dry_run: bool) -> Result<Decided, Failure> {
         self.check_owner().await?;
-        let zone = skep_broker::time_zone::choose(self.config.time_zone.as_deref());
+        let zone = skep_broker::time_zone::choose(self.config.settings.time_zone.as_deref());
         let cleaned = clean_store(&self.blobs, &self.config, zone, now_ms(), dry_run).await;
         let decided = cleaned.map_err(|error| match error {
             RetentionError::Store(error) => failure(error),

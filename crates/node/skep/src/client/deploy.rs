@@ -63,9 +63,9 @@ async fn deploy_once(
     arguments: &DeployArguments,
     resources: &[proto::Resource],
 ) -> Result<(), Failure> {
-    let (mut defined, mut results) = (Vec::new(), Vec::new());
+    let (mut defined, mut results, mut warnings) = (Vec::new(), Vec::new(), Vec::new());
     if arguments.dry_run {
-        defined = dry_run::evaluate(resources)?;
+        (defined, warnings) = dry_run::evaluate(resources)?;
         for definition in &defined {
             output::print_line(format_args!("Would deploy {definition}"))?;
             results.push(result_of(definition));
@@ -77,8 +77,14 @@ async fn deploy_once(
         };
         let mut gateway = connect(&arguments.gateway).await?;
         let answer = gateway.deploy_resource(request).await;
-        let deployments = answer.map_err(refused_lines)?.into_inner().deployments;
-        for (definition, details, result) in deployments
+        let (metadata, answer, _) = answer.map_err(refused_lines)?.into_parts();
+        let values = metadata.get_all_bin("skep-warning-bin").iter();
+        let texts = values.filter_map(|value| value.to_bytes().ok());
+        warnings.extend(
+            texts.map(|text| crate::text::line(&String::from_utf8_lossy(&text)).to_string()),
+        );
+        for (definition, details, result) in answer
+            .deployments
             .iter()
             .filter_map(|one| one.metadata.as_ref())
             .map(described)
@@ -89,7 +95,8 @@ async fn deploy_once(
         }
     }
     output::result(&json!({"dryRun": arguments.dry_run, "definitions": results}))?;
-    for warning in references::missing(arguments, resources, &defined).await {
+    warnings.extend(references::missing(arguments, resources, &defined).await);
+    for warning in warnings {
         eprintln!("warning: {warning}");
     }
     Ok(())

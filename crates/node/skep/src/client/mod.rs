@@ -123,9 +123,10 @@ fn failure_of(status: &tonic::Status, message: String) -> Failure {
     }
     let code = match status.code() {
         tonic::Code::NotFound => Code::NotFound,
-        tonic::Code::Unavailable | tonic::Code::DeadlineExceeded | tonic::Code::Cancelled => {
-            Code::Unreachable
-        }
+        tonic::Code::Unavailable
+        | tonic::Code::Aborted
+        | tonic::Code::DeadlineExceeded
+        | tonic::Code::Cancelled => Code::Unreachable,
         _ => Code::Refused,
     };
     match status.code() {

@@ -96,7 +96,9 @@ async fn start_and_wait(
             return Err(Failure::new(Code::TimedOut, text));
         }
         Err(status) => {
-            if status.code() == tonic::Code::Unavailable {
+            // Only a status of the transport has a source: then the connection has failed.
+            if status.code() == tonic::Code::Aborted || std::error::Error::source(&status).is_some()
+            {
                 eprintln!(
                     "note: the instance may have been started; see 'skep instances {process}'"
                 );

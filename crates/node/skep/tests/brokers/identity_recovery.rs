@@ -241,7 +241,7 @@ fn revocation_is_unconfirmed_while_a_partition_is_down() {
     let delete = || root.asks("DELETE /v2/users/ann", "");
     for answer in [delete(), delete()] {
         assert!(
-            answer["status"] == 503 && answer.to_string().contains("partition 2"),
+            answer["status"] == 502 && answer.to_string().contains("partition 2"),
             "{answer}"
         );
     }

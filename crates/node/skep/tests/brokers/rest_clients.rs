@@ -50,7 +50,7 @@ fn passes(mut place: Place, client: impl Fn(&Place, PathBuf) -> Command) {
     assert_eq!(broker.stop(), Some(0));
 }
 
-fn java(place: &Place, programs: PathBuf, class: &str) -> Command {
+pub fn java(place: &Place, programs: PathBuf, class: &str) -> Command {
     let classes = tool("rest-java/target/classes");
     let libraries = tool("rest-java/target/dependency");
     let mut command = place.command("java");
@@ -67,7 +67,7 @@ fn python(place: &Place, programs: PathBuf, program: &str) -> Command {
 }
 
 /// A program for Node, which finds its libraries beside itself.
-fn node(place: &Place, programs: PathBuf, program: &str) -> Command {
+pub fn node(place: &Place, programs: PathBuf, program: &str) -> Command {
     let libraries = programs.join("node_modules");
     // Whoever has tried a program by hand has such a link already.
     let _ = std::fs::remove_file(&libraries);

@@ -39,6 +39,7 @@ impl Class {
             | Intent::Clock(_)
             | Intent::RetryBackoff(_)
             | Intent::Scale(_)
+            | Intent::Settings(_)
             | Intent::Purge(_) => Class::Control,
             _ => Class::Finish,
         }

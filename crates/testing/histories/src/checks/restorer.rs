@@ -183,7 +183,7 @@ impl World {
                 let orders = read_orders(&self.scratch.volume(0), partitions)?;
                 Ok(Restored {
                     plan,
-                    orders: self.ledger.acknowledged(orders),
+                    orders: self.ledger.acknowledged(orders)?,
                 })
             }
             Err(error) => Err(error),

@@ -6,6 +6,7 @@
 use skep_bpmn::model;
 use skep_protocol::{Key, values};
 
+use super::order;
 use super::resources::{Content, Parsed};
 use crate::behaviours::forms::FormHead;
 use crate::behaviours::linked_resources::ResourceHead;
@@ -114,7 +115,8 @@ fn same_process(
     }
     let deployed = processes::get(p.txn, latest.key())?;
     let same = deployed.filter(|it| {
-        let is_executed_alike = it.is_whole || !process.has_additions();
+        let is_executed_alike =
+            (it.is_whole || !process.has_additions()) && it.has_zeebe_order == order::is_zeebes(p);
         is_executed_alike && identity.is_of(&it.resource_name, &it.checksum)
     });
     Ok(same.map(|it| Same::new(latest, it.deployment_key)))
@@ -242,6 +244,7 @@ fn identify_process(
         checksum: identity.checksum.to_vec(),
         duplicate: same.is_some(),
         version_tag: tag(process.version_tag.as_deref()),
+        has_zeebe_order: order::is_zeebes(p),
         deployment_key: brought_by(identity, same),
     })
 }

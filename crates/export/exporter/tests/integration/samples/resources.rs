@@ -26,6 +26,7 @@ fn deployment() -> Deployment {
             duplicate: false,
             version_tag: text("v2"),
             deployment_key: 4,
+            has_zeebe_order: false,
         }],
         decisions: vec![DecisionMetadata {
             decision_id: text("discount"),
@@ -69,6 +70,8 @@ fn deployment() -> Deployment {
             deployment_key: 4,
         }],
         is_readable: true,
+        settings: None,
+        warnings: Vec::new(),
     }
 }
 
@@ -86,6 +89,7 @@ fn deployed() -> Vec<(Intent, RecordValue)> {
         version_tag: text("v2"),
         drains: true,
         is_whole: true,
+        has_zeebe_order: false,
     };
     let form = Form {
         tenant: String::new(),

@@ -1,4 +1,4 @@
-//! Timer updates, retry back-off policies and added partitions.
+//! Timer updates, retry back-off policies, added partitions and recorded settings.
 
 use skep_protocol::values::*;
 use skep_protocol::*;
@@ -36,9 +36,20 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         unconfirmed: vec![5],
         ..Scale::default()
     };
+    let settings = Settings {
+        time_zone: Some(text("Europe/Berlin")),
+        zeebe_flow_order: Some(true),
+        has_unique_business_ids: Some(true),
+        boundary_keys_in_activity_scope: Some(false),
+        ordered_inputs: Some(true),
+        ordered_outputs: Some(false),
+        resolves_group_names: Some(true),
+        expression_steps_max: Some(10_000),
+    };
     vec![
         (TimerUpdateIntent::Updated.into(), update.into()),
         (RetryBackoffIntent::Updated.into(), policy.into()),
         (ScaleIntent::Confirmed.into(), scale.into()),
+        (SettingsIntent::Updated.into(), settings.into()),
     ]
 }

@@ -24,7 +24,7 @@ use crate::text;
 const STACK_BYTES: usize = 8 << 20;
 
 /// The definitions that these resources would create, or why they would be rejected.
-pub fn evaluate(resources: &[proto::Resource]) -> Result<Vec<Definition>, Failure> {
+pub fn evaluate(resources: &[proto::Resource]) -> Result<(Vec<Definition>, Vec<String>), Failure> {
     let resources = resources.iter().map(|resource| DeploymentResource {
         resource_name: resource.name.clone(),
         resource: resource.content.clone(),
@@ -59,7 +59,8 @@ pub fn evaluate(resources: &[proto::Resource]) -> Result<Vec<Definition>, Failur
         .map(|it| (Kind::Decision, it.decision_id));
     let forms = created.forms.into_iter().map(|it| (Kind::Form, it.form_id));
     let all = processes.chain(decisions).chain(forms);
-    Ok(all.map(|(kind, id)| Definition { kind, id }).collect())
+    let definitions = all.map(|(kind, id)| Definition { kind, id });
+    Ok((definitions.collect(), created.warnings))
 }
 
 fn create(deployment: Deployment) -> Result<Deployment, Failure> {

@@ -82,7 +82,7 @@ fn creation(variables: String) -> CreateProcessInstanceRequest {
 async fn pause_after(status: &Status, end: Instant) {
     let lost = matches!(
         status.code(),
-        Code::Unavailable | Code::ResourceExhausted | Code::DeadlineExceeded
+        Code::Unavailable | Code::ResourceExhausted | Code::Aborted | Code::DeadlineExceeded
     );
     assert!(lost && Instant::now() < end, "{status}");
     tokio::time::sleep(PAUSE).await;

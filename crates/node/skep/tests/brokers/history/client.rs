@@ -233,7 +233,11 @@ impl Client {
         // only its source tells it from an error of the broker.
         let lost = matches!(
             status.code(),
-            Code::Unavailable | Code::DeadlineExceeded | Code::Unknown | Code::Cancelled
+            Code::Unavailable
+                | Code::Aborted
+                | Code::DeadlineExceeded
+                | Code::Unknown
+                | Code::Cancelled
         ) || std::error::Error::source(status)
             .is_some_and(|source| source.is::<tonic::transport::Error>());
         assert!(
