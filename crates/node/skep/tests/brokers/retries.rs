@@ -135,7 +135,7 @@ fn retrying_clients_start_nothing_twice_when_leaders_fail() {
     // Awaited instances outlive their leader, as in a long process.
     let model = ProcessBuilder::new("pause")
         .start()
-        .timer_catch("pause", "PT0.2S")
+        .timer_catch("timer", "PT0.2S")
         .end();
     std::fs::write(directory.join("pause.bpmn"), model.xml()).unwrap();
     front.insist(&["deploy", directory.join("pause.bpmn").to_str().unwrap()]);
