@@ -231,7 +231,7 @@ zeebe:
         # With the continuous backup: bytes of a partition's log that are stored at once, even before the interval is over.
         continuousBytes: 4MB
     standby:
-      # Whether a broker without data starts as a standby of the cluster in the backup store. Implies the continuous backup. Afterwards the data directory determines the role, so the setting can stay after a promotion.
+      # Whether a broker without data starts as a standby of the cluster in the backup store. Needs the continuous backup. Afterwards the data directory determines the role, so the setting can stay after a promotion.
       enabled: false
       # How far a standby stays behind the primary, from 1s to 365d; 0 for no delay. It can be promoted to any point since.
       delay: 0

@@ -100,31 +100,8 @@ pub async fn take(
             });
         }
     }
-    if generation > 0 && highest < id {
-        let next = node.first_unreserved(id).await?;
-        if next != Some(id) {
-            return Err(TakeError::Reserved {
-                requested: id,
-                next,
-            });
-        }
-    }
-    if highest < id
-        && let Ok(Ok(stored)) = timeout(time_limit, node.stored_backup(id)).await
-    {
-        if stored.state != BackupState::DoesNotExist {
-            return Err(TakeError::Foreign { requested: id });
-        }
-        // A restore, too, can bring a cluster back below a deleted id.
-        if generation == 0
-            && let Ok(Ok(next)) = timeout(time_limit, node.first_unreserved(id)).await
-            && next != Some(id)
-        {
-            return Err(TakeError::Reserved {
-                requested: id,
-                next,
-            });
-        }
+    if highest < id {
+        require_unused(node, id, generation, time_limit).await?;
     }
     let answers = create_checkpoints(node, id, generation).await?;
     let highest = answers
@@ -142,6 +119,40 @@ pub async fn take(
             latest: highest,
         })
     }
+}
+
+/// Refuses an id that the store has or reserves.
+async fn require_unused(
+    node: &dyn BackupNode,
+    id: BackupId,
+    generation: u64,
+    time_limit: Duration,
+) -> Result<(), TakeError> {
+    if generation > 0 {
+        let next = node.first_unreserved(id).await?;
+        if next != Some(id) {
+            return Err(TakeError::Reserved {
+                requested: id,
+                next,
+            });
+        }
+    }
+    if let Ok(Ok(stored)) = timeout(time_limit, node.stored_backup(id)).await {
+        if stored.state != BackupState::DoesNotExist {
+            return Err(TakeError::Foreign { requested: id });
+        }
+        // A restore, too, can bring a cluster back below a deleted id.
+        if generation == 0
+            && let Ok(Ok(next)) = timeout(time_limit, node.first_unreserved(id)).await
+            && next != Some(id)
+        {
+            return Err(TakeError::Reserved {
+                requested: id,
+                next,
+            });
+        }
+    }
+    Ok(())
 }
 
 async fn create_checkpoints(
