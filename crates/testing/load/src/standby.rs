@@ -83,7 +83,11 @@ async fn start_sites(
     place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
     let (brokers, _) = place.start()?;
     let primary = Site { brokers, place };
-    let backups = || primary.place.manage("GET", "/actuator/backups", "");
+    let backups = || {
+        primary
+            .place
+            .manage("GET", "/actuator/backups?all=true", "")
+    };
     let time = until(backups, |list| {
         list.as_array()
             .is_some_and(|all| all.iter().any(|it| it["state"] == "COMPLETED"))

@@ -58,8 +58,12 @@ async fn trimming_keeps_what_moments_of_kept_backups_need() {
     assert_eq!(trimmed.segments, 2 * 16);
     assert_eq!(trim(&*store, 0, now, &retry).await.unwrap().segments, 0);
     // A window of less than a day is also the margin.
-    let trimmed = trim(&*store, now - 4 * hour_ms as u64, now, &retry).await;
-    assert_eq!(trimmed.unwrap().segments, 2 * 20);
+    let since = now - 4 * hour_ms as u64;
+    // The default retention spares what was stored before it began, here in the 30th hour.
+    let trimmed = trim_stored_from(&*store, 30 * hour_ms as u64, since, now, &retry).await;
+    assert_eq!(trimmed.unwrap().segments, 2 * 7);
+    let trimmed = trim(&*store, since, now, &retry).await;
+    assert_eq!(trimmed.unwrap().segments, 2 * 13);
     let moment = find(&store, Wanted::Newest).await.unwrap();
     assert_eq!(moment.cut, Some(CutId(72 * hour_ms)));
     assert_eq!(read(&store, &moment).await.unwrap()[1].len(), 31);

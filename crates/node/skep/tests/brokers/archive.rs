@@ -40,7 +40,8 @@ fn assert_reports(broker: &mut Running, text: &str) {
 fn stop(mut broker: Running, reporting: &str) {
     broker.begin_to_stop("TERM");
     assert_reports(&mut broker, reporting);
-    assert_eq!(broker.ended(), Some(0));
+    let code = if reporting == COMPLETE { 0 } else { 7 };
+    assert_eq!(broker.ended(), Some(code));
 }
 
 #[track_caller]

@@ -199,7 +199,7 @@ fn the_archive_gets_a_new_base_when_it_lacks_one() {
     place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUSINTERVAL", "200ms");
     let broker = place.start();
     let created = created.and(create(&place, 2));
-    place.insist(&["backup", "wait", "1001"]);
+    place.insist(&["backup", "wait", "1000-base1"]);
     let archived = create(&place, 2);
     await_recorded(&place, 2, &archived);
     let created = created.and(archived);
@@ -226,5 +226,5 @@ fn deleting_the_restored_backup_does_not_stop_the_scheduler() {
     place.skep(&["backup", "delete", "1000"]);
     assert_eq!(broker.stop(), Some(0));
     let _broker = place.start();
-    place.insist(&["backup", "wait", "1001"]);
+    place.insist(&["backup", "wait", "1000-base1"]);
 }

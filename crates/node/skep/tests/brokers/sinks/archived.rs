@@ -142,7 +142,7 @@ fn replay_survives_a_crash_and_omits_what_was_purged_or_abandoned() {
     database.await_sql(STATES, "TERMINATED 1");
     // A purge is refused with the continuous backup.
     assert_eq!(broker.stop(), Some(0));
-    place.unset("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS");
+    place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "false");
     place.unset("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUSINTERVAL");
     let broker = place.start();
     assert!(place.ask("POST", "/actuator/cluster/purge", "").0 < 300);

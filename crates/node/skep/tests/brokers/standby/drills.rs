@@ -29,7 +29,12 @@ fn run_drill(place: &mut Place) {
     let (status, health) = place.get("/actuator/health");
     assert!(status == 200 && health.contains("is a drill"), "{health}");
     assert_eq!(place.get("/actuator/health/active").0, 503);
-    assert!(place.get("/actuator/backups").1.contains("COMPLETED"));
+    assert!(
+        place
+            .get("/actuator/backups?all=true")
+            .1
+            .contains("COMPLETED")
+    );
     for (method, path) in [
         ("POST", "/actuator/backups"),
         ("DELETE", "/actuator/backups/1"),

@@ -141,7 +141,10 @@ fn second_log_of_a_timeline_without_a_backup_gets_one() {
     let _new = b.start();
     create(place, 1);
     let end = Instant::now() + TIMEOUT;
-    while !place.skep(&["backup", "timeline"]).contains("backup 2") {
+    while !place
+        .skep(&["backup", "timeline"])
+        .contains("backup 0-base2")
+    {
         assert!(Instant::now() < end, "no base backup was taken");
         std::thread::sleep(PAUSE);
     }
