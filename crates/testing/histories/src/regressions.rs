@@ -162,7 +162,8 @@ const PLAIN: &[&[Operation]] = &[
         },
         Upgrade,
         resize(3, 2),
-        RestoreInPlace(backup(BASE)),
+        // Below level 6, the base backup has taken this id.
+        RestoreInPlace(backup(skep_backup::BackupId::new(1))),
         Scale(Change::ReplaceDead(2), Disturbance::None),
     ],
     // The same on an empty volume, after the restored cluster has grown and its peers were late.

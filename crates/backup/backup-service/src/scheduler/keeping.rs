@@ -164,7 +164,7 @@ impl<C: Cluster> Keeper<C> {
                     seen.next_id()
                 };
                 let id = usable_id(&self.store, from).await?;
-                take(&*self.cluster, &self.store, id, now_ms).await?;
+                take(&*self.cluster, &self.store, &self.settings, id, now_ms).await?;
                 self.shown.note_store_change();
                 let pause_ms = self
                     .base_attempt
@@ -251,7 +251,8 @@ impl<C: Cluster> Keeper<C> {
         let there = there.filter(|status| !self.deleted.contains(&status.backup_id));
         let there: Vec<_> = there.collect();
         let (store, settings) = (Arc::clone(&self.store), Arc::clone(&self.settings));
-        let seen_of = (&*there, &*seen.scheduled);
+        let records = [&*seen.former_bases, &*seen.scheduled].concat();
+        let seen_of = (&*there, &*records);
         let Decided {
             superfluous,
             mut foreign,
@@ -273,7 +274,7 @@ impl<C: Cluster> Keeper<C> {
             left.retain(|id| !superfluous.contains(id));
             self.deleted.extend(superfluous);
         }
-        let trimmed = forget(&*store, &settings, &seen.scheduled, &left, now_ms).await?;
+        let trimmed = forget(&*store, &settings, &records, &left, now_ms).await?;
         if trimmed.segments > 0 {
             info!(
                 segments = trimmed.segments,

@@ -38,6 +38,8 @@ pub struct Seen {
     pub backups: Vec<BackupStatus>,
     /// The records of scheduled backups, by ascending id.
     pub scheduled: Vec<ScheduledBackup>,
+    /// Those of base backups that follow an id from before a reset. Only retention needs them.
+    pub former_bases: Vec<ScheduledBackup>,
 }
 
 /// What to do.
@@ -118,11 +120,13 @@ impl Seen {
     pub fn without_obsolete_records(mut self, takes_api_ids: bool) -> Seen {
         let highest = self.highest().number;
         let next = highest.saturating_add(takes_api_ids.into());
-        self.scheduled
-            .retain(|record| match record.backup_id.of_api() {
-                Some(number) => number <= next.min(BackupId::MAX.number),
-                None => record.backup_id.number <= highest,
-            });
+        let is_former = |id: BackupId| id.is_base() && id.number > highest;
+        let former = self
+            .scheduled
+            .extract_if(.., |one| is_former(one.backup_id));
+        self.former_bases = former.collect();
+        let next = next.min(BackupId::MAX.number);
+        self.scheduled.retain(|one| one.backup_id.number <= next);
         self
     }
 

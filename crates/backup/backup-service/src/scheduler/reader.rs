@@ -252,7 +252,7 @@ impl<C: Cluster> Reader<C> {
             false => seen.next_id(),
         };
         let id = usable_id(&self.store, id).await?;
-        take(&*self.cluster, &self.store, id, now_ms()).await?;
+        take(&*self.cluster, &self.store, &self.settings, id, now_ms()).await?;
         let deadline = Instant::now() + BACKUP_TIMEOUT;
         while Instant::now() < deadline {
             let backups = self.cluster.backups().await?;

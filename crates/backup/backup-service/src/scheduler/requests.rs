@@ -2,8 +2,8 @@
 
 use skep_admin::{BackupSchedule, RequestError};
 use skep_backup::{
-    BackupError, BackupId, ReadBack, RetryPolicy, ScheduledBackup, first_unreserved,
-    forget_scheduled, list_scheduled, note_scheduled,
+    BackupError, BackupId, ReadBack, RetentionScope, RetryPolicy, ScheduledBackup,
+    first_unreserved, forget_scheduled, list_scheduled, note_scheduled,
 };
 use skep_blob::BlobRef;
 use thiserror::Error;
@@ -54,6 +54,7 @@ pub async fn see(
         latest,
         backups,
         scheduled,
+        former_bases: Vec::new(),
     };
     Ok(seen.without_obsolete_records(settings.schedule.is_some() || settings.bases_take_api_ids))
 }
@@ -68,12 +69,14 @@ pub async fn usable_id(store: &BlobRef, from: BackupId) -> Result<BackupId, Keep
 pub async fn take(
     cluster: &impl Cluster,
     store: &BlobRef,
+    settings: &KeeperSettings,
     id: BackupId,
     now_ms: u64,
 ) -> Result<bool, KeeperError> {
     let record = ScheduledBackup {
         backup_id: id,
         asked_at_ms: now_ms,
+        by_default: id.is_base() && settings.rules.scope == RetentionScope::Bases,
     };
     note_scheduled(&**store, record, &RetryPolicy::default()).await?;
     ask(cluster, store, id, &[record]).await

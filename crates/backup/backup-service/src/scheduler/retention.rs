@@ -24,6 +24,18 @@ const RECORD_MS: u64 = 24 * 60 * 60 * 1000;
 /// What the rules say.
 pub type Decided = skep_backup::history::Expiry;
 
+/// The last base backup that was taken under a chosen rule, and those since, the oldest first. The
+/// default rule deletes only the latter: it may apply merely because a setting was lost.
+fn of_default_rule(
+    records: &[ScheduledBackup],
+) -> (Option<&ScheduledBackup>, Vec<&ScheduledBackup>) {
+    let mut bases = Vec::from_iter(records.iter().filter(|one| one.backup_id.is_base()));
+    bases.sort_by_key(|one| one.asked_at_ms);
+    let chosen = bases.iter().rposition(|one| !one.by_default);
+    let own = bases.split_off(chosen.map_or(0, |at| at + 1));
+    (bases.pop(), own)
+}
+
 /// Decides which of these backups are superfluous.
 pub async fn decide(
     store: &dyn BlobStore,
@@ -31,6 +43,10 @@ pub async fn decide(
     (backups, scheduled): (&[&BackupStatus], &[ScheduledBackup]),
     now_ms: u64,
 ) -> Result<Decided, RestoreError> {
+    let scheduled = match settings.rules.scope {
+        RetentionScope::Bases => of_default_rule(scheduled).1,
+        _ => scheduled.iter().collect(),
+    };
     let scheduled: BTreeSet<BackupId> = scheduled.iter().map(|one| one.backup_id).collect();
     let rules = |some: &[&BackupStatus]| {
         let kept = some
@@ -75,12 +91,12 @@ pub async fn forget(
     let mut forgotten = scheduled.to_vec();
     forgotten.pop();
     let last_scheduled = scheduled.iter().rfind(|one| !one.backup_id.is_base());
-    // The first base backup marks where the archive of earlier releases ends.
-    let bases = scheduled.iter().filter(|one| one.backup_id.is_base());
-    let first_base = bases.min_by_key(|one| one.asked_at_ms);
+    // These two mark where the archive of the default rule begins.
+    let (last_chosen, own) = of_default_rule(scheduled);
+    let first_base = own.first().copied();
     forgotten.retain(|record| {
         let is_old = record.asked_at_ms.saturating_add(RECORD_MS) < now_ms;
-        let is_needed = [last_scheduled, first_base].contains(&Some(record));
+        let is_needed = [last_scheduled, last_chosen, first_base].contains(&Some(record));
         is_old && !is_needed && !left.contains(&record.backup_id)
     });
     forget_scheduled(store, &forgotten, &retry).await?;

@@ -24,27 +24,36 @@ const FORMAT: Format = Format {
 /// The directory of the records.
 const SCHEDULED: &str = "scheduled";
 
-/// A backup that was taken by the schedule.
+/// Ends the name of a record with [`ScheduledBackup::by_default`].
+const BY_DEFAULT: &str = "-default";
+
+/// A backup that was taken by the scheduler.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ScheduledBackup {
     /// Its id.
     pub backup_id: BackupId,
     /// When the schedule asked for it, in milliseconds since 1970.
     pub asked_at_ms: u64,
+    /// Whether it is a base backup that was taken without any retention rule.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_default: bool,
 }
 
 impl ScheduledBackup {
     fn path(self) -> String {
         let (id, at) = (self.backup_id, self.asked_at_ms);
-        format!("{SCHEDULED}/{}-{at:020}.json", padded(id))
+        let mark = if self.by_default { BY_DEFAULT } else { "" };
+        format!("{SCHEDULED}/{}-{at:020}{mark}.json", padded(id))
     }
 
     fn parse(path: &str) -> Option<Self> {
         let name = path.rsplit('/').next()?.strip_suffix(".json")?;
-        let (id, at) = name.split_once('-')?;
+        let unmarked = name.strip_suffix(BY_DEFAULT);
+        let (id, at) = unmarked.unwrap_or(name).split_once('-')?;
         let parsed = Self {
             backup_id: parse_padded(id)?,
             asked_at_ms: at.parse().ok()?,
+            by_default: unmarked.is_some(),
         };
         (parsed.path() == path).then_some(parsed)
     }
@@ -102,6 +111,7 @@ mod tests {
         let record = |id, asked_at_ms| ScheduledBackup {
             backup_id: BackupId::new(id),
             asked_at_ms,
+            by_default: id == 20,
         };
         for (id, at) in [(100, 5), (20, 7), (9, 1)] {
             note_scheduled(&store, record(id, at), &retry)
@@ -125,6 +135,7 @@ mod tests {
         let record = ScheduledBackup {
             backup_id: BackupId::new(7),
             asked_at_ms: 17,
+            by_default: false,
         };
         note_scheduled(&store, record, &retry).await.unwrap();
         let path = "scheduled/00000000000000000007-00000000000000000017.json";

@@ -64,7 +64,7 @@ pub struct Kept {
     pub taken_at_ms: u64,
     /// How it is.
     pub worth: Worth,
-    /// Whether the schedule has taken it.
+    /// Whether the scheduler has taken it; for [`RetentionScope::Bases`], under the default rule.
     pub scheduled: bool,
 }
 
@@ -126,7 +126,7 @@ impl RetentionRules {
         }
         let mut concerned: Vec<Kept> = all.to_vec();
         concerned.retain(|backup| match self.scope {
-            RetentionScope::Bases => backup.id.is_base(),
+            RetentionScope::Bases => backup.id.is_base() && backup.scheduled,
             RetentionScope::Automatic => backup.id.is_base() || backup.scheduled,
             RetentionScope::All => true,
         });

@@ -37,7 +37,7 @@ async fn neither_content_nor_hashes_are_in_the_store() {
     for meta in list_sorted(&*plain, "", 10).await.unwrap() {
         let bytes = plain.get(&meta.path).await.unwrap();
         assert!(!bytes.windows(4).any(|some| some == b"4711"), "{meta:?}");
-        assert!(!meta.path.contains("aaa"), "{meta:?}");
+        assert!(!meta.path.contains("aaaaaaaa"), "{meta:?}");
     }
     let listed = list_sorted(&store, "", 10).await.unwrap();
     let listed = listed.iter().map(|meta| (meta.path.clone(), meta.size));

@@ -45,8 +45,8 @@ fn proxy(
 fn doubtful_arguments_are_refused() {
     assert_fails(config("url: 'postgres://db'"), "no username");
     for (argument, reason) in [
-        ("retention: 365", "with a unit"),
-        ("retention: 0d", "with a unit"),
+        ("retention: 365", "unambiguous unit"),
+        ("retention: 0d", "unambiguous unit"),
         ("schema: 'a\"b'", "lower-case"),
         ("password: secret2", "different"),
         ("username: you", "different"),

@@ -105,6 +105,18 @@ pub async fn assess(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryS
     };
     let assessed = timeout(time_limit, assessing).await;
     let mut status = assessed.unwrap_or_else(|_| recoverability::unknown(&present, NO_ANSWER));
+    if status.needs_backup
+        && node.keeper.continuous
+        && !node.keeper.bases_take_api_ids
+        && !node
+            .router
+            .view
+            .feature_level()
+            .supports(Feature::BaseBackups)
+        && let Some(problem) = &mut status.problem
+    {
+        problem.push_str(". Base backups begin at feature level 6: finish the upgrade, or run 'skep backup take'");
+    }
     let has_files = || {
         std::fs::read_dir(node.data.join("documents")).is_ok_and(|mut files| files.next().is_some())
     };

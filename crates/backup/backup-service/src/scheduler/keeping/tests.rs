@@ -490,6 +490,7 @@ impl Believer {
                 let record = ScheduledBackup {
                     backup_id: self.chosen.unwrap(),
                     asked_at_ms: now_ms,
+                    by_default: false,
                 };
                 common.records.push(record);
                 common.records.sort();
@@ -524,6 +525,7 @@ fn two_keepers_at_once_take_one_backup() {
         records: vec![ScheduledBackup {
             backup_id: BackupId::new(1),
             asked_at_ms: MIDNIGHT_MS - HOUR_MS,
+            by_default: false,
         }],
     };
     assert!(explore(&common, &Default::default()) > 100);
@@ -590,4 +592,17 @@ async fn below_level_6_only_a_chosen_archive_takes_an_id() {
         test.pass(HOUR_MS).await;
         assert_eq!(test.cluster.all_ids(), expected);
     }
+}
+
+#[tokio::test]
+async fn the_default_rule_spares_the_bases_of_a_chosen_one() {
+    let mut test = by_default();
+    test.settings.rules.scope = RetentionScope::Automatic;
+    test.take_over();
+    test.pass(HOUR_MS).await;
+    test.settings.rules.scope = RetentionScope::Bases;
+    test.take_over();
+    test.pass(5 * 24 * HOUR_MS + 2 * HOUR_MS).await;
+    let left = ["0-base1", "0-base4", "0-base5", "0-base6"];
+    assert_eq!(test.cluster.all_ids(), left);
 }

@@ -130,8 +130,10 @@ fn the_default_rule_deletes_only_base_backups() {
         scope: RetentionScope::Bases,
         ..RetentionRules::default()
     };
-    let ids = ["s1", "1-base1", "2", "2-base1", "s3", "4", "4-base1"];
-    assert_eq!(deleted(&ids, rules), ["1-base1"]);
+    let ids = [
+        "s1", "1-base1", "s1-base2", "2", "s2-base1", "s3", "4", "s4-base1",
+    ];
+    assert_eq!(deleted(&ids, rules), ["1-base2"]);
 }
 
 #[test]
