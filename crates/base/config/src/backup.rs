@@ -92,7 +92,9 @@ impl BackupConfig {
         let store = BackupStoreConfig::from_source(source)?;
         let is_asked_for = source.is_explicit(CONTINUOUS)? || source.boolean(standby::ENABLED)?;
         let continuous = ContinuousConfig::from_source(source)?;
-        let continuous = continuous.filter(|_| is_asked_for || enabled && store.is_some());
+        // In test mode it would prevent purges.
+        let is_default = enabled && store.is_some() && !source.boolean("zeebe.clock.controlled")?;
+        let continuous = continuous.filter(|_| is_asked_for || is_default);
         let level_max = cluster::max_feature_level(source)?;
         Ok(BackupConfig {
             enabled,

@@ -84,16 +84,7 @@ pub async fn run(arguments: DevArguments) -> Result<(), Failure> {
     }
     let backups = arguments.directory.join(BACKUPS);
     let store = configuration.read.backup.store.as_ref();
-    let has_own_store = store.is_some_and(|store| is_at(store, &backups));
-    if has_own_store {
-        if configuration.read.controls_clock {
-            // The continuous backup would prevent purges.
-            presets.push(Preset::unless_chosen(
-                "zeebe.broker.data.backup.continuous",
-                "false",
-            ));
-            configuration = configuration::of_developer(file, &presets)?;
-        }
+    if store.is_some_and(|store| is_at(store, &backups)) {
         // The broker requires an existing backup directory, because a missing one may be a volume
         // that is not mounted.
         std::fs::create_dir_all(&backups).map_err(|error| {

@@ -76,7 +76,7 @@ pub(super) const PROPERTIES: &[Property] = &[
     key(
         "zeebe.broker.data.backup.continuous",
         "true",
-        "With a backup store: whether the partitions' logs are archived all the time, so that every second of the retention window can be restored, and the loss of all brokers loses at most continuousInterval and checkpointInterval together.",
+        "With a backup store, and in test mode only if it is set: whether the partitions' logs are archived all the time, so that every second of the retention window can be restored, and the loss of all brokers loses at most continuousInterval and checkpointInterval together.",
     ),
     key(
         "zeebe.broker.data.backup.checkpointInterval",

@@ -24,6 +24,8 @@ fn a_store_alone_means_an_archive_of_30_days() {
     assert_eq!(retention.window.unwrap().as_secs(), 30 * 86_400);
     assert_eq!(backup.on_empty_start, OnEmptyStart::Wait);
     assert!(read("", "").unwrap().backup.continuous.is_none());
+    let test_mode = read("zeebe.clock.controlled: true", STORE).unwrap();
+    assert!(test_mode.backup.continuous.is_none());
     for rule in ["COUNT=3", "WINDOW=none"] {
         let variables = format!("{STORE} ZEEBE_BROKER_DATA_BACKUP_RETENTION_{rule}");
         let retention = read("", &variables).unwrap().backup.keeper.retention;

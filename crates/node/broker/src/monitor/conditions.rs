@@ -128,7 +128,11 @@ impl Findings {
         }
         self.check_exporters(router, exporters);
         self.check_archives(router, config);
-        if let Some(reason) = config.backup.why_unprotected().filter(|_| !config.is_drill) {
+        if let Some(reason) = config
+            .backup
+            .why_unprotected()
+            .filter(|_| !config.is_drill && !config.controls_clock)
+        {
             self.add(
                 Kind::NotBackedUp,
                 format!("Nothing is backed up, because {reason}"),

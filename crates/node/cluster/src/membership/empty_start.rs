@@ -21,6 +21,8 @@ use super::report::Request;
 
 /// Pause before a store that cannot be read is asked again.
 const STORE_PAUSE: Duration = Duration::from_secs(2);
+/// A broker with a new disk learns within this time that its cluster has data.
+const WAIT_UNLOGGED: Duration = Duration::from_secs(2);
 const LAYOUT_PAUSE: Duration = Duration::from_secs(20);
 
 const CHOICE: &str = "Restore the data with 'skep restore cluster', or continue without it with 'skep cluster accept-empty'";
@@ -92,6 +94,16 @@ impl Membership {
             if let Ok(found @ Finding::Backups(1..)) = inspect(store).await {
                 self.state().finding = found;
             }
+        }
+    }
+
+    /// Logs the wait for an operator, unless the store or a peer soon ends it.
+    pub(super) async fn log_wait(&self) {
+        sleep(WAIT_UNLOGGED).await;
+        if self.awaits_decision()
+            && let Some(problem) = self.empty_start_problem()
+        {
+            warn!("{problem}");
         }
     }
 

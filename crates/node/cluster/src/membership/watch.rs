@@ -45,7 +45,12 @@ impl Membership {
     /// Runs until it is dropped, or the broker has to stop.
     pub async fn run(self: Arc<Self>) {
         let watching = async { self.departure.send_replace(Some(self.watch().await)) };
-        tokio::join!(self.inspect_store(), self.confirm_files(), watching);
+        tokio::join!(
+            self.inspect_store(),
+            self.log_wait(),
+            self.confirm_files(),
+            watching
+        );
     }
 
     /// Until this has run, copied files count as a copy at every start.

@@ -55,8 +55,7 @@ fn a_store_alone_survives_a_total_loss() {
     // The stop waits for the first base backup.
     assert_eq!(broker.stop(), Some(0));
     place.lose_data();
-    let waiting = Running::spawn_until(place.command(SKEP).arg("broker"), "");
-    place.insist(&["backup", "list"]);
+    let waiting = Running::spawn_until(place.command(SKEP).arg("broker"), "skep restore cluster");
     await_health(&place, "accept-empty");
     place.fails(&["deploy", "order.bpmn"]);
     assert_eq!(waiting.stop(), Some(0));
