@@ -238,7 +238,7 @@ class Values(unittest.TestCase):
           security: {authentication: {unprotectedApi: true}}
           history: {retention: {enabled: false, minimumAge: 365d}}
         """
-        settings = next(one["data"] for name, one in rendered(values).items() if name.startswith("ConfigMap/"))
+        settings = rendered(values)["ConfigMap/orders-zeebe"]["data"]
         self.assertEqual(settings["CAMUNDA_DATA_SECONDARYSTORAGE_RETENTION_ENABLED"], "false")
         self.assertEqual(settings["CAMUNDA_DATA_SECONDARYSTORAGE_RETENTION_MINIMUMAGE"], "365d")
 

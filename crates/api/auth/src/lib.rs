@@ -121,7 +121,7 @@ pub enum Denied {
     Claim,
     /// The stored users are not known at present.
     #[error(
-        "Passwords cannot be checked, because the users cannot be read from any partition; try again later. If the cluster has lost its data, stop it and run 'skep restore offline'"
+        "Passwords cannot be checked, because the users cannot be read from any partition; try again later. If the cluster has lost its data, stop the brokers, empty their data directories, and run 'skep restore offline'"
     )]
     Unavailable,
     /// Too many password hashes wait to be computed.

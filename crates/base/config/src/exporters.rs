@@ -39,7 +39,7 @@ const REPLACED_BY_INDEX: [&str; 2] = [
     "io.camunda.exporter.CamundaExporter",
 ];
 
-const INDEX_NOTICE: &str = "nothing is written to its database, and searches use the embedded index. For history in PostgreSQL or OpenSearch, see docs/guides/exporters.md";
+const INDEX_NOTICE: &str = "nothing is written to its database, and searches use the embedded index, to which only its retention applies. For history in PostgreSQL or OpenSearch, see docs/guides/exporters.md";
 
 /// Settings of an exporter.
 #[derive(Debug, Clone, PartialEq, Eq)]

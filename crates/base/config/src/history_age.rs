@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use crate::exporters::is_of_replaced_exporter;
-use crate::names::with_variable;
+use crate::names::{squashed, with_variable};
 use crate::patterns::is_of_exporter;
 use crate::source::Setting;
 use crate::{ConfigError, Source, units};
@@ -94,12 +94,22 @@ pub(crate) fn history_age(source: &Source) -> Result<Duration, ConfigError> {
     )))
 }
 
+/// Whether a name outside the exporters is one of Camunda's settings of retention.
+pub(crate) fn is_of_camundas_retention(name: &str) -> bool {
+    let id = squashed(name);
+    is_about_deletion(&id) && ROOTS.iter().any(|root| id.starts_with(root))
+}
+
+fn is_about_deletion(id: &str) -> bool {
+    let has_any = |words: &[&str]| words.iter().any(|word| id.contains(word));
+    has_any(&DELETING) && !has_any(&HARMLESS)
+}
+
 fn decides_deletion(source: &Source, setting: &Setting) -> bool {
-    let has_any = |words: &[&str]| words.iter().any(|word| setting.id.contains(word));
-    has_any(&DELETING)
-        && !has_any(&HARMLESS)
-        && (ROOTS.iter().any(|root| setting.id.starts_with(root))
-            || is_of_exporter(&setting.name) && is_of_replaced_exporter(source, &setting.id))
+    is_of_camundas_retention(&setting.name)
+        || is_about_deletion(&setting.id)
+            && is_of_exporter(&setting.name)
+            && is_of_replaced_exporter(source, &setting.id)
 }
 
 fn statement(setting: &Setting) -> Result<Statement, ConfigError> {

@@ -17,6 +17,11 @@ const CLOSED: [&str; 4] = [
     "camundadataprimarystoragebackupretention",
 ];
 
+/// Whether a name asks for a retention below the program's own name, where no key is.
+fn is_guessed(id: &str) -> bool {
+    id.starts_with("skep") && id.contains("retention")
+}
+
 impl Source {
     /// Fails if a setting of data, backups or the index is misspelt.
     pub(crate) fn check_near_misses(&self) -> Result<(), ConfigError> {
@@ -29,6 +34,7 @@ impl Source {
         for setting in self.settings() {
             let name = &setting.name;
             let is_ignored = match setting.origin {
+                _ if is_guessed(&setting.id) => true,
                 Origin::Environment => !ignored::of_variable(name, &setting.raw).is_empty(),
                 _ => unknown.contains(&setting.id),
             };
@@ -42,7 +48,9 @@ impl Source {
                 problems.push(format!(
                     "{name} is not supported; the nearest setting is {key}."
                 ));
-            } else if CLOSED.iter().any(|prefix| setting.id.starts_with(prefix)) {
+            } else if is_guessed(&setting.id)
+                || CLOSED.iter().any(|prefix| setting.id.starts_with(prefix))
+            {
                 problems.push(format!(
                     "{name} is not supported; config/application.yaml of the distribution lists all keys."
                 ));

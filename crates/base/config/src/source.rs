@@ -15,6 +15,7 @@ pub use self::inputs::adds_sources;
 use self::merge::{Rank, list_of};
 pub(crate) use self::settings::{Origin, Setting};
 use crate::documents::{Document, Format, documents};
+use crate::history_age::is_of_camundas_retention;
 use crate::names::{is_address_of_service, known, relaxed, squashed, variable_of, variables_of};
 use crate::patterns::{
     is_of_exporter, is_of_secondary_storage, is_read_by_pattern, is_sensitive, may_be_empty, spring,
@@ -165,10 +166,12 @@ impl Source {
     /// Warnings about keys, variables and files that are not read.
     pub(crate) fn unread_warnings(&self) -> Vec<String> {
         let mut keys = self.unknown();
-        keys.retain(|key, _| !is_of_secondary_storage(key));
+        let is_explained =
+            |name: &str| is_of_secondary_storage(name) || is_of_camundas_retention(name);
+        keys.retain(|key, _| !is_explained(key));
         let of_keys = keys.iter().map(|(key, place)| ignored::of_key(place, key));
         let variables = self.environment.iter();
-        let variables = variables.filter(|(name, _)| !is_of_secondary_storage(name));
+        let variables = variables.filter(|(name, _)| !is_explained(name));
         let of_variables = variables.flat_map(|(name, value)| ignored::of_variable(name, value));
         let unread = self
             .unread

@@ -17,6 +17,8 @@ use crate::scheduler::schedule::Schedule;
 const PAUSE_MS: u64 = 60_000;
 /// The longest pause: a store that was away for a night is used soon after it is back.
 const PAUSE_MS_MAX: u64 = 60 * 60_000;
+/// How long an operator's first backup stands in for the first base backup.
+const FIRST_BASE_MS: u64 = 10 * 60_000;
 /// Pause before a running backup is looked at again.
 const RUNNING_MS: u64 = 10_000;
 
@@ -81,9 +83,14 @@ impl Seen {
     /// Whether no base backup is recent. Other backups can be deleted at any time, so the restore
     /// points of the default retention cannot depend on them.
     pub fn lacks_recent_base(&self, now_ms: u64) -> bool {
-        let last = self.good().find(|status| status.backup_id.is_base());
-        let at_ms = last.and_then(taken_at_ms);
-        at_ms.is_none_or(|at_ms| now_ms.abs_diff(at_ms) > BASE_AGE_MS_MAX)
+        let is_older = |backup: Option<&BackupStatus>, ms| {
+            let at_ms = backup.and_then(taken_at_ms);
+            at_ms.is_none_or(|at_ms| now_ms.abs_diff(at_ms) > ms)
+        };
+        match self.good().find(|status| status.backup_id.is_base()) {
+            None => is_older(self.good().last(), FIRST_BASE_MS),
+            last => is_older(last, BASE_AGE_MS_MAX),
+        }
     }
 
     /// How many of the scheduler's backups have failed since the last one that has not.

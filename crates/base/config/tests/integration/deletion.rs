@@ -134,6 +134,7 @@ fn ambiguous_or_ignored_deletion_settings_are_refused() {
             "ZEEBE_BROKER_DATA_BACKUP_RETENSION_WINDOW=P1D",
             "RETENTION_WINDOW",
         ),
+        ("SKEP_BACKUP_RETENTION_WINDOW=90d", "not supported"),
         ("ZEEBE_BROKER_DATA_BACKUP_SCHEDULE=1M", "PT1H"),
         (
             "ZEEBE_BROKER_DATA_BACKUP_CONTINOUS=true",

@@ -195,6 +195,7 @@ fn second_dev_needs_one_option_for_its_ports() {
     let mut place = Place::without_store(1);
     place.unset("ZEEBE_BROKER_DATA_DIRECTORY");
     place.serve_rest();
+    place.use_backup_defaults();
     let _first = Running::spawn(place.command(SKEP).arg("dev"));
     let (_, text) = place.fails(&["dev", "--directory", "second"]);
     assert!(text.contains("--port"), "{text}");
@@ -204,7 +205,9 @@ fn second_dev_needs_one_option_for_its_ports() {
     let [rest, gateway, management] =
         [0, 1, 2].map(|offset| format!("127.0.0.1:{}", port + offset));
     place.skep(&["processes", "--rest", &rest]);
-    place.skep(&["status", "--gateway", &gateway]);
+    let (code, text) = place.fails(&["status", "--gateway", &gateway]);
+    assert!(code == 2 && text.contains("different clusters"), "{text}");
+    place.skep(&["status", "--address", &gateway]);
     place.insist(&["backup", "wait", "0-base1", "--management", &management]);
 }
 

@@ -278,6 +278,8 @@ fn superfluous_backups_are_deleted_from_another_machine() {
     for _ in 1..=3 {
         place.skep(&["backup", "take", "--wait"]);
     }
+    assert!(place.skep(&["backup", "clean"]).contains("Every backup"));
+    place.set("ZEEBE_BROKER_DATA_BACKUP_RETENTION_WINDOW", "none");
     let (code, text) = place.fails(&["backup", "clean"]);
     assert!(code == 2 && text.contains("no rule says"), "{text}");
     place.set("ZEEBE_BROKER_DATA_BACKUP_RETENTION_COUNT", "1");

@@ -105,12 +105,13 @@ fn what_is_configured_here_is_not_taken_for_the_selected_cluster() {
         assert!(text_of(&first.run(line)).contains("different clusters"));
     }
     first.set("SKEP_MANAGEMENT", second.variable("SKEP_MANAGEMENT"));
-    let said = text_of(&first.run(&["backup", "delete", "1", "--store", "--dry-run"]));
-    assert!(
-        said.contains("warning: the configured backup store"),
-        "{said}"
-    );
     let own = first.variable("CAMUNDA_REST_ADDRESS").to_owned();
+    first.set(
+        "CAMUNDA_REST_ADDRESS",
+        second.variable("CAMUNDA_REST_ADDRESS"),
+    );
+    let (code, said) = first.fails(&["backup", "delete", "1", "--store", "--dry-run"]);
+    assert!(code == 2 && said.contains("has other backups"), "{said}");
     first.set("SKEP_ADDRESS", &own);
     assert!(text_of(&first.run(&cancel)).contains("different clusters"));
 }
