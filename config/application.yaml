@@ -222,7 +222,7 @@ zeebe:
         uploadFrom: LEADER
         # What a cluster without data does if the store has backups, until a restore or 'skep cluster accept-empty': wait (it serves nothing, also while the store cannot be read) or report (it serves, and health reports it).
         onEmptyStart: wait
-        # With a backup store: whether the partitions' logs are archived all the time, so that every second of the retention window can be restored, and the loss of all brokers loses at most continuousInterval and checkpointInterval together.
+        # With a backup store, and in test mode only if it is set: whether the partitions' logs are archived all the time, so that every second of the retention window can be restored, and the loss of all brokers loses at most continuousInterval and checkpointInterval together.
         continuous: true
         # With the continuous backup: time between two moments that can be restored, from 100ms to 1h.
         checkpointInterval: 1s

@@ -152,6 +152,8 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::ArchiveGap => vec![
             Configure(Settings {
                 continuous: false,
+                // As on a promoted standby. The operator removes it with the continuous backup.
+                delay_ms: 3_000,
                 ..initial
             }),
             Configure(initial),

@@ -133,14 +133,6 @@ fn a_membership_ahead_of_the_layout_stops_no_replica() {
     assert!(trace.contains(r#"KillAll before {"operation":"PARTITION_LEAVE","brokerId":1"#));
 }
 
-/// A promoted standby with a delay is configured without the continuous backup.
-#[test]
-fn operator_removes_the_delay_with_the_continuous_backup() {
-    let trace = assert_passes("--seed=286566220 --verbose");
-    let mut changes = trace.lines().filter(|it| it.contains("Configure("));
-    assert!(changes.any(|it| it.contains("continuous: false") && it.contains("delay_ms: 3000")));
-}
-
 #[test]
 fn an_empty_broker_waits_for_its_late_peers() {
     assert_passes("--scenario=late-peers --seed=0 --seeds=3");

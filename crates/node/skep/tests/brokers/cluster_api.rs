@@ -167,13 +167,12 @@ fn rest_port_has_the_protection_of_the_management_api() {
 }
 
 #[test]
-fn list_of_included_endpoints_keeps_released_rest_routes() {
+fn list_of_included_endpoints_closes_rest_routes_too() {
     let mut place = Place::new(1);
     let port = place.serve_rest();
     place.set("MANAGEMENT_ENDPOINTS_WEB_EXPOSURE_INCLUDE", "health");
-    let mut broker = place.start();
-    broker.line("any client can take and delete backups");
-    call(port, "POST /v2/backups/runtime", r#"{"backupId": 1}"#, 202);
+    let _broker = place.start();
+    call(port, "POST /v2/backups/runtime", r#"{"backupId": 1}"#, 403);
     call(port, "POST /v2/exporting/pause", "", 404);
     assert_eq!(place.get("/actuator/backups").0, 404);
 }

@@ -148,6 +148,7 @@ pub fn find_program(place: &mut Place) {
 fn start_page_works() {
     let page = std::fs::read_to_string(repository().join("docs/start.md")).unwrap();
     let mut place = Place::without_store(1);
+    place.use_backup_defaults();
     // The default of `skep dev`: beside the backups.
     place
         .variables
