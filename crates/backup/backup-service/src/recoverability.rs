@@ -49,6 +49,8 @@ pub async fn assess(store: &dyn BlobStore, present: &Present) -> RecoveryStatus 
         let (coverage, hidden, ()) =
             tokio::join!(biased; coverage, hidden_backups(store), recorded.cache(store));
         let mut status = judge(&planner, coverage?.as_ref(), present);
+        let own = status.timeline.and(recorded.history.current());
+        status.timeline_began_ms = own.map_or(0, |own| own.began_ms);
         if status.restorable
             && let Some(hidden) = hidden?
         {

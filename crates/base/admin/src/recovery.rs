@@ -32,6 +32,10 @@ pub struct RecoveryStatus {
     /// Whether a partition has no index in the base backup. Only the assessing broker knows it.
     #[serde(skip)]
     pub lacks_index: bool,
+    /// When the timeline began, in epoch milliseconds; 0 if unknown. Only the assessing broker
+    /// knows it.
+    #[serde(skip)]
+    pub timeline_began_ms: u64,
 }
 
 /// The state of a partition's log archive at its leader.

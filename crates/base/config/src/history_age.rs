@@ -5,8 +5,9 @@
 use std::time::Duration;
 
 use crate::exporters::is_of_replaced_exporter;
-use crate::names::{squashed, with_variable};
+use crate::names::with_variable;
 use crate::patterns::is_of_exporter;
+use crate::retention_names::{is_about_deletion, is_of_camundas_retention};
 use crate::source::Setting;
 use crate::{ConfigError, Source, units};
 
@@ -16,33 +17,6 @@ const MINIMUM_AGE: &str = "zeebe.broker.index.retention.minimumAge";
 const FOR_EVER: Duration = Duration::from_secs(1_000 * 365 * 86_400);
 /// Camunda's age if retention is enabled without one.
 const CAMUNDA_DEFAULT: Duration = Duration::from_secs(30 * 86_400);
-
-/// The parts of Camunda that store history, as squashed names.
-const ROOTS: [&str; 5] = [
-    "camundadatasecondarystorage",
-    "camundadataretention",
-    "camundadatabase",
-    "camundaoperate",
-    "camundatasklist",
-];
-/// A name below one of those with one of these words is about deletion.
-const DELETING: [&str; 6] = [
-    "retent",
-    "minimumage",
-    "minage",
-    "historyttl",
-    "archiverilm",
-    "historycleanup",
-];
-/// But these decide nothing about the history of process instances.
-const HARMLESS: [&str; 6] = [
-    "policyname",
-    "managepolicy",
-    "usagemetrics",
-    "jobinterval",
-    "cleanupinterval",
-    "cleanupbatchsize",
-];
 
 /// What one of Camunda's settings says.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -92,17 +66,6 @@ pub(crate) fn history_age(source: &Source) -> Result<Duration, ConfigError> {
         names.join(", "),
         with_variable(MINIMUM_AGE)
     )))
-}
-
-/// Whether a name outside the exporters is one of Camunda's settings of retention.
-pub(crate) fn is_of_camundas_retention(name: &str) -> bool {
-    let id = squashed(name);
-    is_about_deletion(&id) && ROOTS.iter().any(|root| id.starts_with(root))
-}
-
-fn is_about_deletion(id: &str) -> bool {
-    let has_any = |words: &[&str]| words.iter().any(|word| id.contains(word));
-    has_any(&DELETING) && !has_any(&HARMLESS)
 }
 
 fn decides_deletion(source: &Source, setting: &Setting) -> bool {

@@ -48,6 +48,7 @@ mod placeholders;
 mod profiles;
 pub mod properties;
 mod protection;
+mod retention_names;
 mod secret;
 mod secret_store;
 mod security;

@@ -15,13 +15,13 @@ pub use self::inputs::adds_sources;
 use self::merge::{Rank, list_of};
 pub(crate) use self::settings::{Origin, Setting};
 use crate::documents::{Document, Format, documents};
-use crate::history_age::is_of_camundas_retention;
 use crate::names::{is_address_of_service, known, relaxed, squashed, variable_of, variables_of};
 use crate::patterns::{
     is_of_exporter, is_of_secondary_storage, is_read_by_pattern, is_sensitive, may_be_empty, spring,
 };
 use crate::placeholders::{self, Unresolved};
 use crate::properties::{PROPERTIES, Property};
+use crate::retention_names::is_of_camundas_retention;
 use crate::{ConfigError, ignored, units};
 
 /// All given values, by relaxed name.

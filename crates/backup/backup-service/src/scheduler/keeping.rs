@@ -194,13 +194,14 @@ impl<C: Cluster> Keeper<C> {
         if !has_ids && self.settings.schedule.is_none() && !self.settings.bases_take_api_ids {
             return None;
         }
+        let last = self.shown.recovery();
+        let began_ms = last.as_ref().map_or(0, |last| last.timeline_began_ms);
         let is_wanted = has_ids
             && self.settings.continuous
             && self.settings.rules.scope == RetentionScope::Bases
-            && seen.lacks_recent_base(now_ms);
+            && seen.lacks_recent_base(began_ms, now_ms);
         // Without a continuous backup, the schedule itself takes the first one and repeats failed
         // ones; only the loss of a backup is made up for.
-        let last = self.shown.recovery();
         let is_suspected = match self.settings.continuous {
             true => is_wanted || last.is_none_or(|last| last.needs_backup),
             false => {

@@ -81,15 +81,20 @@ impl Seen {
     }
 
     /// Whether no base backup is recent. Other backups can be deleted at any time, so the restore
-    /// points of the default retention cannot depend on them.
-    pub fn lacks_recent_base(&self, now_ms: u64) -> bool {
+    /// points of the default retention cannot depend on them. A base from before the current
+    /// timeline, which began at `began_ms`, does not lead to its restore points.
+    pub fn lacks_recent_base(&self, began_ms: u64, now_ms: u64) -> bool {
         let is_older = |backup: Option<&BackupStatus>, ms| {
             let at_ms = backup.and_then(taken_at_ms);
             at_ms.is_none_or(|at_ms| now_ms.abs_diff(at_ms) > ms)
         };
         match self.good().find(|status| status.backup_id.is_base()) {
             None => is_older(self.good().last(), FIRST_BASE_MS),
-            last => is_older(last, BASE_AGE_MS_MAX),
+            last => {
+                let is_former = last.and_then(taken_at_ms) < Some(began_ms);
+                is_older(last, BASE_AGE_MS_MAX)
+                    || is_former && now_ms.saturating_sub(began_ms) > FIRST_BASE_MS
+            }
         }
     }
 

@@ -105,7 +105,9 @@ pub async fn assess(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryS
     };
     let assessed = timeout(time_limit, assessing).await;
     let mut status = assessed.unwrap_or_else(|_| recoverability::unknown(&present, NO_ANSWER));
+    // A broker that waits runs no partition, so it does not know the feature level.
     if status.needs_backup
+        && !node.membership.awaits_decision()
         && node.keeper.continuous
         && !node.keeper.bases_take_api_ids
         && !node

@@ -128,16 +128,7 @@ impl Findings {
         }
         self.check_exporters(router, exporters);
         self.check_archives(router, config);
-        if let Some(reason) = config
-            .backup
-            .why_unprotected()
-            .filter(|_| !config.is_drill && !config.controls_clock)
-        {
-            self.add(
-                Kind::NotBackedUp,
-                format!("Nothing is backed up, because {reason}"),
-            );
-        }
+        self.check_protection(config);
         let (clock, observed) = (&local.node.clock, local.observations.lock());
         let own = &observed.own;
         if own.sync_ms >= 2 * SLOW_MS {
@@ -173,6 +164,19 @@ impl Findings {
         }
         for (id, waiting) in &observed.waiting {
             self.check_partition(*id, waiting, config.controls_clock);
+        }
+    }
+
+    fn check_protection(&mut self, config: &BrokerConfig) {
+        if let Some(reason) = config
+            .backup
+            .why_unprotected()
+            .filter(|_| !config.is_drill && !config.controls_clock)
+        {
+            self.add(
+                Kind::NotBackedUp,
+                format!("Nothing is backed up, because {reason}"),
+            );
         }
     }
 

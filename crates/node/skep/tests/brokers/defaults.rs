@@ -58,6 +58,8 @@ fn a_store_alone_survives_a_total_loss() {
     let waiting = Running::spawn_until(place.command(SKEP).arg("broker"), "skep restore cluster");
     await_health(&place, "accept-empty");
     place.fails(&["deploy", "order.bpmn"]);
+    let status = json(&place, "/actuator/backupRecovery").to_string();
+    assert!(!status.contains("feature level"), "{status}");
     assert_eq!(waiting.stop(), Some(0));
     place.lose_data();
     place.skep(&["restore", "offline"]);

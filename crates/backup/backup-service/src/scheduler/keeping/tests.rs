@@ -583,6 +583,23 @@ async fn daily_base_backups_leave_every_id_to_the_operator() {
 }
 
 #[tokio::test]
+async fn a_restored_timeline_gets_a_base_of_its_own() {
+    let mut test = by_default();
+    test.pass(HOUR_MS).await;
+    assert!(test.cluster.take(BackupId::new(1)).await.unwrap());
+    test.pass(HOUR_MS).await;
+    assert_eq!(test.cluster.all_ids(), ["0-base1", "1"]);
+    let restored = skep_admin::RecoveryStatus {
+        restorable: true,
+        timeline_began_ms: test.cluster.world().now_ms,
+        ..Default::default()
+    };
+    test.keeper.shown.set_recovery(Some(restored));
+    test.pass(3 * HOUR_MS).await;
+    assert_eq!(test.cluster.all_ids(), ["0-base1", "1", "1-base1"]);
+}
+
+#[tokio::test]
 async fn below_level_6_only_a_chosen_archive_takes_an_id() {
     for (is_chosen, expected) in [(false, &[][..]), (true, &["1"])] {
         let mut test = by_default();
