@@ -3,11 +3,12 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
 use std::io::{Read, Write};
-use std::net::TcpStream;
+use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
 use std::process::Command;
 
 use serde_json::{Value, json};
+use socket2::{Domain, Socket, Type};
 
 use crate::common::cluster::Cluster;
 use crate::common::orders::deploy;
@@ -89,7 +90,21 @@ fn await_condition(place: &Place, code: &str) {
 
 /// Sends a request without waiting for its answer.
 fn send(port: u16, path: &str, body: &str) -> TcpStream {
-    let mut connection = TcpStream::connect(("127.0.0.1", port)).unwrap();
+    send_on(TcpStream::connect(("127.0.0.1", port)).unwrap(), path, body)
+}
+
+/// A connection with the small buffers of a real network. Those of loopback take a whole answer
+/// of 4 MB, which then leaves the broker's memory although nobody has read it.
+fn narrow_connection(port: u16) -> TcpStream {
+    let socket = Socket::new(Domain::IPV4, Type::STREAM, None).unwrap();
+    socket.set_tcp_mss(1_400).unwrap();
+    socket.set_recv_buffer_size(4_096).unwrap();
+    let address = SocketAddr::from(([127, 0, 0, 1], port));
+    socket.connect(&address.into()).unwrap();
+    socket.into()
+}
+
+fn send_on(mut connection: TcpStream, path: &str, body: &str) -> TcpStream {
     let head = format!("POST {path} HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json");
     connection
         .write_all(format!("{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len()).as_bytes())
@@ -201,7 +216,7 @@ fn large_jobs_for_slow_workers_stay_within_the_budget() {
     }
     let wanted = json!({"type": "payment", "timeout": 600_000, "maxJobsToActivate": 32, "requestTimeout": -1});
     let (path, wanted) = ("/v2/jobs/activation", wanted.to_string());
-    let unread = Vec::from_iter((0..60).map(|_| send(port, path, &wanted)));
+    let unread = Vec::from_iter((0..60).map(|_| send_on(narrow_connection(port), path, &wanted)));
     await_condition(&place, "MEMORY_EXHAUSTED");
     let served = accepted(unread);
     let peak = broker.peak_mebibytes();
