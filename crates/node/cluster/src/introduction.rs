@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use skep_admin::introduction::{ApiKind, Introduction, Port};
+use skep_protocol::NodeId;
 use skep_system::clock::process_nonce;
 
 /// The ports of this node, and the names by which a client recognizes their cluster.
@@ -13,8 +14,8 @@ pub struct Introducer {
     ports: Mutex<BTreeMap<ApiKind, Port>>,
     node: OnceLock<u64>,
     is_drill: AtomicBool,
-    /// For a gateway, which has no cluster record: the id of the broker that it has last reached.
-    heard: Mutex<Option<String>>,
+    /// For a gateway, which has no cluster record: the ids that brokers had in their handshakes.
+    heard: Mutex<BTreeMap<NodeId, String>>,
 }
 
 impl Introducer {
@@ -29,15 +30,24 @@ impl Introducer {
         self.is_drill.store(true, Ordering::Relaxed);
     }
 
-    pub(crate) fn hear(&self, cluster_id: String) {
-        *self.heard.lock().unwrap_or_else(PoisonError::into_inner) = Some(cluster_id);
+    pub(crate) fn hear(&self, broker: NodeId, cluster_id: Option<String>) {
+        let mut heard = self.heard.lock().unwrap_or_else(PoisonError::into_inner);
+        match cluster_id {
+            Some(id) => heard.insert(broker, id),
+            None => heard.remove(&broker),
+        };
+    }
+
+    /// The cluster id of these connected brokers. Others may return with another after a restore.
+    pub(crate) fn heard_from(&self, brokers: &[NodeId]) -> Option<String> {
+        let heard = self.heard.lock().unwrap_or_else(PoisonError::into_inner);
+        brokers.iter().find_map(|node| heard.get(node)).cloned()
     }
 
     pub(crate) fn of(&self, api: ApiKind, cluster_id: Option<String>) -> Introduction {
-        let heard = self.heard.lock().unwrap_or_else(PoisonError::into_inner);
         let is_drill = self.is_drill.load(Ordering::Relaxed);
         let hash = |id: &String| blake3::hash(format!("{id} {is_drill}").as_bytes());
-        let cluster = cluster_id.as_ref().or(heard.as_ref()).map(hash);
+        let cluster = cluster_id.as_ref().map(hash);
         let ports = self.ports.lock().unwrap_or_else(PoisonError::into_inner);
         Introduction {
             api,

@@ -554,10 +554,9 @@ impl Handler for NodeHandler {
             .as_ref()
             .and_then(|nodes| Some((nodes, nodes.ownership()?)))
         else {
-            if self.own.node >= skep_transport::GATEWAY_MIN
-                && let Some(id) = handshake::cluster_id_in(payload)
-            {
-                self.local.introducer.hear(id);
+            if self.own.node >= skep_transport::GATEWAY_MIN {
+                let id = handshake::cluster_id_in(payload);
+                self.local.introducer.hear(peer.node, id);
             }
             return Ok(());
         };

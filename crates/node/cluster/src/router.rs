@@ -475,7 +475,9 @@ impl Brokers for Router {
     }
 
     fn introduction(&self, api: ApiKind) -> Option<Introduction> {
-        Some(self.local.introducer.of(api, self.cluster_id()))
+        let introducer = &self.local.introducer;
+        let heard = || introducer.heard_from(&self.nodes.connected_brokers());
+        Some(introducer.of(api, self.cluster_id().or_else(heard)))
     }
 
     fn queries(&self) -> Option<&dyn Queries> {

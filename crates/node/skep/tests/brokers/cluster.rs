@@ -95,6 +95,11 @@ fn standalone_gateway_serves_brokers_without_a_gateway() {
         let (status, said) = front.get("/actuator/backups");
         assert_eq!(status, 502, "{said}");
         assert!(said.contains("No broker is connected"), "{said}");
+        // After a restore, the brokers return with another cluster id.
+        crate::sinks::eventually(|| {
+            let (_, said) = front.get("/.well-known/skep");
+            said.contains(r#""cluster":null"#).then_some(()).ok_or(said)
+        });
         assert_eq!(gateway.stop(), Some(0));
     }
 }
