@@ -149,6 +149,9 @@ struct Upload {
     cancel: Cancel,
 }
 
+/// Why an upload ends whose frozen state the partition has released.
+const CANCELLED: &str = "it was cancelled, because two newer backups have begun or the replica has received a snapshot. Take a new backup, and wait for it before you take the next";
+
 impl Upload {
     async fn run(self: Arc<Self>) -> Result<(), String> {
         let partition = self.backup.partition.0;
@@ -162,7 +165,7 @@ impl Upload {
         );
         let result = tokio::select! {
             biased;
-            () = self.cancel.cancelled() => Err("its content was given up".to_owned()),
+            () = self.cancel.cancelled() => Err(CANCELLED.to_owned()),
             result = agreement.reach() => result,
         };
         running.end(result.is_ok());
