@@ -56,6 +56,9 @@ pub(crate) struct Control {
     /// The layout, if it is not the configured one. It outlives all generations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub layout: Option<Layout>,
+    /// The system time after its last unconfirmed leap. It outlives all generations.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock_leapt_at_ms: Option<u64>,
 }
 
 /// Selects a section.
@@ -223,6 +226,21 @@ pub fn write_layout(directory: &Path, layout: Option<&Layout>) -> Result<(), Res
     }
     control.layout = layout.cloned();
     control.write(directory)
+}
+
+/// The system time after its last leap that no other broker has confirmed.
+pub fn read_clock_leap(directory: &Path) -> Result<Option<u64>, RestoreError> {
+    Ok(Control::read(directory)?.clock_leapt_at_ms)
+}
+
+/// Replaces that time durably.
+pub fn write_clock_leap(directory: &Path, at_ms: u64) -> Result<(), RestoreError> {
+    let _lock = lock(directory)?;
+    Control {
+        clock_leapt_at_ms: Some(at_ms),
+        ..Control::read(directory)?
+    }
+    .write(directory)
 }
 
 /// Whether a directory belongs to a drill.

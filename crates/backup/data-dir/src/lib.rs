@@ -22,9 +22,9 @@ mod target;
 
 pub use activation::Activation;
 pub use control::{
-    consolidate, fingerprint, is_drill_data, is_rollback_expected, read_layout, read_store_owner,
-    read_switches, record_fingerprint, set_drill_data, write_layout, write_store_owner,
-    write_switches,
+    consolidate, fingerprint, is_drill_data, is_rollback_expected, read_clock_leap, read_layout,
+    read_store_owner, read_switches, record_fingerprint, set_drill_data, write_clock_leap,
+    write_layout, write_store_owner, write_switches,
 };
 pub use decisions::{AtStart, Census, Promise};
 pub use directory::{DataDir, export_position, given_index, lock_within, partition_directory};

@@ -13,7 +13,7 @@ pub const TOLERANCE_MS: i64 = 2_000;
 /// A leap ahead from which a clock that nobody confirms is not trusted with deletions.
 const LEAP_MS: i64 = 7 * 86_400_000;
 /// How long that lasts: time for an operator to notice.
-const PROBATION: Duration = Duration::from_secs(86_400);
+const PROBATION_MS: u64 = 86_400_000;
 
 /// How long the comparisons with the other brokers take to show whether they share a step.
 const STEP_COMPARED_AFTER: Duration = Duration::from_secs(5);
@@ -36,7 +36,8 @@ struct State {
     /// The system time at `origin`, as of the last look.
     system: i64,
     is_disputed: bool,
-    leapt_at: Option<Instant>,
+    /// The system time just after the last leap.
+    leapt_at_ms: Option<u64>,
     /// When the cluster's time last jumped ahead.
     jumped_at: Option<Instant>,
     /// The system time at `origin`, as of the last look for a step.
@@ -159,19 +160,31 @@ impl ClusterClock {
     /// Notes the last time in the data that a broker starts with.
     pub fn resume_after(&self, last_ms: i64) {
         if last_ms > 0 && now_ms().cast_signed() - last_ms > LEAP_MS {
-            self.state().leapt_at = Some(Instant::now());
+            self.state().leapt_at_ms = Some(now_ms());
         }
+    }
+
+    /// Continues the probation after a leap that an earlier process has seen, unless this one has
+    /// seen a leap too.
+    pub fn resume_probation(&self, leapt_at_ms: u64) {
+        self.state().leapt_at_ms.get_or_insert(leapt_at_ms);
+    }
+
+    /// When the time leapt ahead, if that is recent and no other broker confirms it.
+    pub fn probation_since_ms(&self) -> Option<u64> {
+        let (mut state, system) = (self.state(), self.system_origin_ms());
+        if system - std::mem::replace(&mut state.system, system) > LEAP_MS {
+            state.leapt_at_ms = Some(now_ms());
+        }
+        let is_recent = |at_ms: &u64| now_ms().abs_diff(*at_ms) < PROBATION_MS;
+        state
+            .leapt_at_ms
+            .filter(|at_ms| state.agreed.is_none() && is_recent(at_ms))
     }
 
     /// Whether the time has recently leapt ahead, and no other broker confirms it.
     pub fn is_on_probation(&self) -> bool {
-        let (mut state, system) = (self.state(), self.system_origin_ms());
-        match system - std::mem::replace(&mut state.system, system) {
-            leap if leap > LEAP_MS => state.leapt_at = Some(Instant::now()),
-            leap if leap < -LEAP_MS => state.leapt_at = None,
-            _ => {}
-        }
-        state.agreed.is_none() && state.leapt_at.is_some_and(|at| at.elapsed() < PROBATION)
+        self.probation_since_ms().is_some()
     }
 
     /// Whether data may be deleted because of its age by the system clock.
@@ -223,6 +236,16 @@ mod tests {
         assert!(!clock.allows_deletion());
         clock.agree(clock.system_origin_ms(), false);
         assert!(clock.allows_deletion());
+    }
+
+    #[test]
+    fn probation_of_an_earlier_process_lasts_a_day() {
+        let allowed = [-8, 0, 2].map(|days_ago: i64| {
+            let clock = ClusterClock::default();
+            clock.resume_probation((clock.now_ms() - days_ago * 86_400_000).cast_unsigned());
+            clock.allows_deletion()
+        });
+        assert_eq!(allowed, [true, false, true]);
     }
 
     #[test]

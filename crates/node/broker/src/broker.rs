@@ -125,6 +125,7 @@ impl Broker {
         let metrics = Metrics::new(&certificates);
         let internal = cluster::listen_to_nodes(&config, network.clone()).await?;
         let (router, receivers) = cluster::make_router(&config);
+        crate::clock_leap::resume(&router.local.node.clock, &config.data.directory)?;
         open_indexes(&config, &router.local)?;
         let identity = in_place::identity::open(&config, &router)?;
         let record = crate::record::open(&config, &data, &router, &exporters)?;
@@ -327,6 +328,7 @@ fn lead_on(
         shutdown::requested(stopped.clone()),
         recording,
     )));
+    work.push(crate::clock_leap::start(router, config, stopped));
     let listeners = &config.global_listeners;
     work.push(global_listeners::start(listeners, router, stopped));
     work.push(tokio::spawn(unless(

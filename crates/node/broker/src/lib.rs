@@ -15,6 +15,7 @@
 
 mod broker;
 mod certificates;
+mod clock_leap;
 mod cluster;
 mod disk;
 mod effects;

@@ -160,7 +160,7 @@ impl Findings {
             self.add(Kind::ClockOffset, format!("The system clock differs from the other brokers' by {:+} s. This broker uses their time, avoids leading, and deletes nothing by age", clock.offset_ms() / 1_000));
         }
         if clock.is_on_probation() && !clock.is_pending() {
-            self.add(Kind::ClockUnconfirmed, "The system clock has advanced by more than a week at once, so nothing is deleted by age".to_owned());
+            self.add(Kind::ClockUnconfirmed, "The system clock is more than a week later than the work before, after a pause, a restore or a leap of the clock. No other broker confirms the date, so nothing is deleted by age".to_owned());
         }
         for (id, waiting) in &observed.waiting {
             self.check_partition(*id, waiting, config.controls_clock);
