@@ -42,7 +42,7 @@ impl Shown {
         locked(&self.recovery).clone()
     }
 
-    /// Replaces it, and wakes the scheduler if the need for a backup has changed.
+    /// Replaces it, and wakes the scheduler if the need for a backup or the timeline has changed.
     pub fn set_recovery(&self, status: Option<RecoveryStatus>) {
         let (mut stopped, now) = (locked(&self.stopped), Instant::now());
         let since = stopped.map_or(now, |(since, _)| since);
@@ -50,7 +50,14 @@ impl Shown {
             .as_ref()
             .filter(|it| it.has_stopped)
             .map(|_| (since, now));
-        let need = |status: &Option<RecoveryStatus>| status.as_ref().map(|one| one.needs_backup);
+        let need = |status: &Option<RecoveryStatus>| {
+            let status = status.as_ref()?;
+            Some((
+                status.needs_backup,
+                status.restorable,
+                status.timeline_began_ms,
+            ))
+        };
         let mut recovery = locked(&self.recovery);
         if need(&recovery) != need(&status) {
             self.needs_backup.notify_one();

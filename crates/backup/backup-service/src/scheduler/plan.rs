@@ -17,8 +17,6 @@ use crate::scheduler::schedule::Schedule;
 const PAUSE_MS: u64 = 60_000;
 /// The longest pause: a store that was away for a night is used soon after it is back.
 const PAUSE_MS_MAX: u64 = 60 * 60_000;
-/// How long an operator's first backup stands in for the first base backup.
-const FIRST_BASE_MS: u64 = 10 * 60_000;
 /// Pause before a running backup is looked at again.
 const RUNNING_MS: u64 = 10_000;
 
@@ -84,18 +82,11 @@ impl Seen {
     /// points of the default retention cannot depend on them. A base from before the current
     /// timeline, which began at `began_ms`, does not lead to its restore points.
     pub fn lacks_recent_base(&self, began_ms: u64, now_ms: u64) -> bool {
-        let is_older = |backup: Option<&BackupStatus>, ms| {
-            let at_ms = backup.and_then(taken_at_ms);
-            at_ms.is_none_or(|at_ms| now_ms.abs_diff(at_ms) > ms)
-        };
-        match self.good().find(|status| status.backup_id.is_base()) {
-            None => is_older(self.good().last(), FIRST_BASE_MS),
-            last => {
-                let is_former = last.and_then(taken_at_ms) < Some(began_ms);
-                is_older(last, BASE_AGE_MS_MAX)
-                    || is_former && now_ms.saturating_sub(began_ms) > FIRST_BASE_MS
-            }
-        }
+        let last = self.good().find(|status| status.backup_id.is_base());
+        // No backup could follow a beginning that a wrong clock has dated in the future.
+        let is_former = |at_ms| at_ms < began_ms && began_ms <= now_ms;
+        last.and_then(taken_at_ms)
+            .is_none_or(|at_ms| is_former(at_ms) || now_ms.abs_diff(at_ms) > BASE_AGE_MS_MAX)
     }
 
     /// How many of the scheduler's backups have failed since the last one that has not.

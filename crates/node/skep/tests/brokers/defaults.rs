@@ -87,6 +87,7 @@ fn ids_from_1_on_work_after_gaps_restores_and_empty_starts() {
     place.skep(&["restore", "offline", "--backupId=1-base1"]);
     let broker = place.start();
     place.insist(&["start", "order"]);
+    await_base(&place, "2-base1");
     post(&place, 3);
     broker.kill();
 
@@ -97,7 +98,45 @@ fn ids_from_1_on_work_after_gaps_restores_and_empty_starts() {
     post(&place, 4);
     assert_eq!(listed(&place, "/actuator/backups"), "[2,3,4]");
     let all = listed(&place, "/actuator/backups?all=true");
-    assert_eq!(all, r#"["1-base1",2,3,"3-base1",4]"#);
+    assert_eq!(all, r#"["1-base1",2,"2-base1",3,"3-base1",4]"#);
+}
+
+#[test]
+fn restore_points_do_not_depend_on_the_restored_backup() {
+    let place = protected(2);
+    let broker = place.start();
+    await_base(&place, "0-base1");
+    deploy(&place);
+    post(&place, 1);
+    broker.kill();
+    place.lose_data();
+    place.skep(&["restore", "offline", "--backupId=1"]);
+
+    let broker = place.start();
+    await_base(&place, "1-base1");
+    let created = create(&place, 3);
+    place.skep(&["backup", "delete", "1", "--yes"]);
+    assert_eq!(broker.stop(), Some(0));
+    place.lose_data();
+    place.skep(&["restore", "offline"]);
+    let _broker = place.start();
+    assert_eq!(each_once(&created, &place), 3);
+}
+
+#[test]
+fn a_restart_does_not_confirm_a_leap_of_the_clock() {
+    let mut place = protected(1);
+    let ahead = crate::overload::fault_file(&mut place, "ahead");
+    let broker = place.start();
+    deploy(&place);
+    assert_eq!(broker.stop(), Some(0));
+    std::fs::write(ahead, "").unwrap();
+    for _ in 0..2 {
+        let broker = place.start();
+        place.insist(&["start", "order"]);
+        await_health(&place, "CLOCK_UNCONFIRMED");
+        assert_eq!(broker.stop(), Some(0));
+    }
 }
 
 #[test]
