@@ -1,14 +1,18 @@
 //! Admission control: every client command of a partition is refused or queued here, and the leader
 //! takes one at a time (docs/internals/decisions/overload.md).
+//! `decision` has the rules, and `turns` the fairness that commands share with due timers.
 //!
 //! **Invariant**: a command that is refused or withdrawn here is never evaluated.
 
 mod class;
+mod decision;
 mod demand;
+pub(crate) mod due_timers;
 mod queues;
 #[cfg(test)]
 mod tests;
 mod throttle;
+pub(crate) mod turns;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -22,14 +26,12 @@ use skep_system::memory::{Budget, Pool, Reservation};
 use skep_system::rate::{Bucket, Rate};
 
 pub use self::class::{Class, expires};
+use self::decision::{Load, Request, decide};
 use self::demand::Demand;
 use self::queues::Queues;
 pub use self::throttle::{Lag, Throttle};
-use crate::limits::{
-    COMMAND_OVERHEAD_BYTES, COMMIT_TIME_MAX, FINISH_OVERDRAFT, INBOX_COMMANDS, QUIET_FROM,
-    QUIET_OVERDRAFT,
-};
-use crate::turns::Lane;
+use self::turns::Lane;
+use crate::limits::{COMMAND_OVERHEAD_BYTES, COMMIT_TIME_MAX, FINISH_OVERDRAFT, INBOX_COMMANDS};
 use crate::{DryRun, Refusal};
 
 /// What the partitions of a node share.
@@ -169,10 +171,27 @@ impl Admission {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn is_within_write_rate(&self, overdraft: Duration) -> bool {
-        self.records
-            .as_ref()
-            .is_none_or(|records| records.has_one(Instant::now() + overdraft))
+    fn write_debt(&self, now: Instant) -> Duration {
+        (self.records.as_ref()).map_or(Duration::ZERO, |records| records.wait(now))
+    }
+
+    /// Reads the load for a command of this class and lane.
+    fn load(&self, state: &mut State, class: Class, lane: Lane, now: Instant) -> Load {
+        let at_node = self.limits.node.new_work.load(Ordering::Relaxed);
+        let queues = &mut state.queues;
+        let may_shed = self.limits.is_adaptive && class.is_new_work();
+        let sheds_lane = may_shed && queues.sheds(class, lane, at_node, now);
+        let new_work = Class::ALL.into_iter().filter(|it| it.is_new_work());
+        Load {
+            is_closed: state.is_closed,
+            disk: state.disk,
+            write_debt: self.write_debt(now),
+            capacity: self.limits.waiting_max as usize,
+            waiting: queues.total(),
+            waiting_new_work: new_work.map(|it| queues.len(it)).sum(),
+            sheds_lane,
+            is_lane_waiting: sheds_lane && queues.has_lane(class, lane),
+        }
     }
 
     /// Queues work or refuses it. Also returns whether it may be next, unknown to the leader.
@@ -192,48 +211,18 @@ impl Admission {
         let (node, now) = (&self.limits.node, Instant::now());
         let lane = class::lane(command);
         let mut state = self.state();
-        if state.is_closed {
-            return Err(Refusal::NotLeader);
-        }
         let quietness = class.is_new_work().then(|| state.demand.add(lane, now));
-        let quietness = quietness.flatten();
-        if let Work::Command(..) = work {
-            let overdraft = match class.is_new_work() {
-                true => QUIET_OVERDRAFT.mul_f64(quietness.unwrap_or(0.0)),
-                false => FINISH_OVERDRAFT,
-            };
-            if state.disk == DiskSpace::Full
-                || state.disk >= DiskSpace::Low && class::needs_space(command.intent)
-            {
-                return Err(Refusal::DiskFull);
-            }
-            if !is_exempt && !self.is_within_write_rate(overdraft) {
-                state.stats.shed += 1;
-                return Err(Refusal::WriteRate);
-            }
-        }
-        // New work must not take the places of what finishes it.
-        let rivals = Class::ALL.into_iter();
-        let rivals = rivals.filter(|other| class.is_new_work() || !other.is_new_work());
-        let waiting: usize = rivals.map(|other| state.queues.len(other)).sum();
-        let places = self.limits.waiting_max as usize;
-        // Beside others, the busiest leave some places free.
-        let is_busiest = quietness.is_some_and(|it| it < QUIET_FROM) && places > 1;
-        let left = if is_busiest { places.div_ceil(8) } else { 0 };
-        let is_full = !is_exempt && waiting + left >= places;
-        let may_shed = self.limits.is_adaptive && class.is_new_work();
-        // Among many busy lanes, the share of each is less than one place.
-        let is_spared = quietness >= Some(QUIET_FROM) && !state.queues.has_lane(class, lane);
-        if is_full
-            || may_shed
-                && state
-                    .queues
-                    .sheds(class, lane, node.new_work.load(Ordering::Relaxed), now)
-                && !is_spared
-        {
-            state.stats.shed += 1;
-            return Err(Refusal::Busy);
-        }
+        let request = Request {
+            class,
+            writes: matches!(work, Work::Command(..)),
+            needs_space: class::needs_space(command.intent),
+            is_exempt,
+            quietness: quietness.flatten(),
+        };
+        let load = self.load(&mut state, class, lane, now);
+        decide(&request, &load).inspect_err(|refusal| {
+            state.stats.shed += u64::from(matches!(refusal, Refusal::WriteRate | Refusal::Busy));
+        })?;
         let mut memory = node.commands.reservation(!class.is_new_work());
         memory
             .grow(command.value.encoded_len() + COMMAND_OVERHEAD_BYTES)
@@ -429,7 +418,7 @@ impl Admission {
 
     /// Whether the disk and the write rate allow an activation.
     pub fn may_activate(&self) -> bool {
-        self.disk() < DiskSpace::Full && self.is_within_write_rate(FINISH_OVERDRAFT)
+        self.disk() < DiskSpace::Full && self.write_debt(Instant::now()) <= FINISH_OVERDRAFT
     }
 
     /// How full the disk is.

@@ -8,10 +8,10 @@ use skep_engine::owners::Target;
 use skep_engine::{Input, Outcome};
 use skep_protocol::RecordValue;
 
+use crate::admission::turns::Lane;
 use crate::admission::{Admission, Admitted, DiskSpace, Work};
 use crate::limits::OWN_WORK_PAUSE_MS;
 use crate::replica::{Queued, Replica};
-use crate::turns::Lane;
 use crate::{Consensus, Effects, Refusal, ReplicaError};
 
 impl<C: Consensus, E: Effects> Replica<C, E> {

@@ -36,7 +36,6 @@ mod crash_marker;
 mod cuts;
 mod dry_run;
 mod due_fronts;
-mod due_timers;
 mod effects;
 mod empty_batch;
 mod error;
@@ -61,7 +60,6 @@ mod replace;
 pub mod replay;
 mod replica;
 pub mod thread;
-mod turns;
 mod undelivered;
 mod windows;
 

@@ -18,9 +18,9 @@ use skep_engine::owners::process_of_continuation;
 use skep_protocol::{Command, Key, Position, ProcessInstanceIntent, Record, RecordValue};
 use skep_state::{Read, StateError};
 
-use crate::due_timers::DueTimers;
+use crate::admission::due_timers::DueTimers;
+use crate::admission::turns::{Lane, Turns};
 use crate::limits::{ASKED_AHEAD_MAX, LONG_EVALUATION, OWN_AHEAD_MAX, TURNS_AFTER};
-use crate::turns::{Lane, Turns};
 
 /// The next piece of the partition's own work.
 #[derive(Debug, PartialEq)]

@@ -62,10 +62,10 @@ impl Bucket {
         now.saturating_duration_since(self.made).as_nanos() as u64
     }
 
-    /// Whether the bucket has a token.
-    pub fn has_one(&self, now: Instant) -> bool {
-        let full_at = self.full_at.load(Ordering::Relaxed);
-        self.rate.has_one(full_at, self.nanos(now))
+    /// How long it takes until the bucket has a token.
+    pub fn wait(&self, now: Instant) -> Duration {
+        let missing = (self.full_at.load(Ordering::Relaxed)).saturating_sub(self.nanos(now));
+        Duration::from_nanos(missing.saturating_sub((self.rate.burst - 1) * self.rate.interval))
     }
 
     /// Takes a token, if there is one.
@@ -115,11 +115,11 @@ mod tests {
         let start = Instant::now();
         let bucket = Bucket::new(Rate::new(10, 5), start);
         bucket.charge(4, start);
-        assert!(bucket.has_one(start));
+        assert!(bucket.wait(start).is_zero());
         bucket.charge(11, start);
         let at = |millis| start + Duration::from_millis(millis);
-        assert!(!bucket.has_one(start) && !bucket.has_one(at(1_099)));
-        assert!(bucket.has_one(at(1_100)));
+        assert_eq!(bucket.wait(at(1_099)), Duration::from_millis(1));
+        assert!(bucket.wait(at(1_100)).is_zero());
     }
 
     #[test]
@@ -127,8 +127,12 @@ mod tests {
         let start = Instant::now();
         let bucket = Bucket::new(Rate::new(1, 1), start);
         (0..3).for_each(|_| bucket.charge(u64::MAX, start));
-        assert!(!bucket.has_one(start + DEBT_MAX));
-        assert!(bucket.has_one(start + DEBT_MAX + Duration::from_secs(1)));
+        assert!(!bucket.wait(start + DEBT_MAX).is_zero());
+        assert!(
+            bucket
+                .wait(start + DEBT_MAX + Duration::from_secs(1))
+                .is_zero()
+        );
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use skep_protocol::*;
 
-use crate::turns::Lane;
+use super::turns::Lane;
 
 /// The queues of a partition, in the order of their priority.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

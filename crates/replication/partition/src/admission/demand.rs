@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use crate::turns::Lane;
+use super::turns::Lane;
 
 /// All counts are halved after this time.
 const HALF_LIFE: Duration = Duration::from_secs(1);

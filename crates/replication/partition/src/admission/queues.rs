@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::class::Class;
+use super::turns::{Lane, Turns};
 use crate::limits::{
     BULK_COMMANDS_MAX, BULK_DELAY_MAX, QUEUE_DELAY_MAX, QUEUE_DELAY_TARGET, SORTED_AT_ONCE,
     TURNS_AFTER,
 };
-use crate::turns::{Lane, Turns};
 
 /// Shedding ends after this time without a refusal.
 const SHEDDING_HOLD: Duration = Duration::from_secs(1);

@@ -12,8 +12,8 @@ use skep_engine::limits::DUE_COMMANDS_MAX;
 use skep_protocol::{Command, Key};
 use skep_state::{Read, StateError};
 
+use super::turns::{Lane, Turns};
 use crate::limits::{DUE_TIMER_READS_MAX, DUE_TIMERS_MAX, TURNS_AFTER};
-use crate::turns::{Lane, Turns};
 
 #[derive(Debug)]
 pub(crate) struct DueTimers {
