@@ -22,7 +22,11 @@ pub fn is_cross_site(headers: &HeaderMap) -> bool {
         // With "none" the user has made it, not a page.
         (Some(site), _) => !["same-origin", "none"].contains(&site),
         (None, Some(origin)) => {
-            let host = origin.split_once("://").map(|(_, host)| host);
+            let origin = origin.parse::<http::Uri>().unwrap_or_default();
+            let host = origin
+                .scheme()
+                .and(origin.authority())
+                .map(|it| it.as_str());
             let own = [text(headers, "host"), text(headers, "x-forwarded-host")];
             host.is_none() || !own.contains(&host)
         }

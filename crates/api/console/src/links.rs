@@ -2,11 +2,19 @@
 //!
 //! **Invariant**: a target begins with the name of a view, so it never leads to another server.
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use skep_text::Query;
+
+/// The bytes that are escaped in a segment of a path.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
+
 /// The console's address for one of Operate or Tasklist; `None` for any other, and for their APIs.
 pub fn redirect(path: &str, query: &str) -> Option<String> {
+    let query = Query::parse(query);
     let parameter = |names: &[&str]| {
-        let mut pairs = query.split('&').filter_map(|pair| pair.split_once('='));
-        pairs.find_map(|(name, value)| (names.contains(&name) && is_id(value)).then_some(value))
+        let mut pairs = query.pairs();
+        pairs
+            .find_map(|(name, value)| (names.contains(&name) && !value.is_empty()).then_some(value))
     };
     let definition = |view: &str, ids: &[&str]| {
         let version = parameter(&[
@@ -14,7 +22,8 @@ pub fn redirect(path: &str, query: &str) -> Option<String> {
             "processDefinitionVersion",
             "decisionDefinitionVersion",
         ]);
-        match (parameter(ids), version.filter(|version| is_number(version))) {
+        let id = parameter(ids).map(|id| utf8_percent_encode(id, RESERVED));
+        match (id, version.filter(|version| is_number(version))) {
             (Some(id), Some(version)) => format!("/{view}/{id}?version={version}"),
             (Some(id), None) => format!("/{view}/{id}"),
             (None, _) => format!("/{view}"),
@@ -35,10 +44,4 @@ pub fn redirect(path: &str, query: &str) -> Option<String> {
 
 fn is_number(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit())
-}
-
-/// Whether a percent-encoded value can be one segment of a path.
-fn is_id(text: &str) -> bool {
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.%".contains(&byte);
-    !text.is_empty() && text.bytes().all(is_allowed)
 }

@@ -35,7 +35,7 @@ impl Console {
     pub fn of(config: &GatewayConfig, directory: &Arc<DirectoryFeed>) -> Option<Console> {
         let issuer = config.authenticator.as_ref().and_then(|it| it.issuer());
         config.console.then(|| Console {
-            protection: Protection::new(issuer.and_then(origin)),
+            protection: Protection::new(issuer.and_then(origin).as_deref()),
             sign_in: SignIn::of(config, directory),
         })
     }
@@ -89,8 +89,7 @@ impl Console {
 }
 
 /// Scheme, host and port of an address.
-fn origin(address: &str) -> Option<&str> {
-    let (scheme, rest) = address.split_once("://")?;
-    let host = rest.split('/').next()?;
-    address.get(..scheme.len() + 3 + host.len())
+fn origin(address: &str) -> Option<String> {
+    let origin = url::Url::parse(address).ok()?.origin();
+    origin.is_tuple().then(|| origin.ascii_serialization())
 }

@@ -3,7 +3,8 @@
 //! Every document is checked completely, so that no code behind the gateway receives text that is
 //! not JSON, is nested too deeply, or is not an object. The text itself is kept: numbers and the
 //! order of fields stay as they were. Only a name that occurs twice at the top level is resolved
-//! (the last value wins), since each name there becomes a variable. No tree is built.
+//! (the last value wins), since each name there becomes a variable, and an unpaired surrogate
+//! becomes U+FFFD. No tree is built.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -53,6 +54,10 @@ pub fn document(text: String) -> Result<String, DocumentError> {
     if text.bytes().all(|byte| byte.is_ascii_whitespace()) {
         return Ok(String::new());
     }
+    let text = match skep_text::replace_unpaired_surrogates(text.as_bytes()) {
+        Some(replaced) => String::from_utf8(replaced).expect("only ASCII is replaced"),
+        None => text,
+    };
     match inspect(&text)? {
         Content::Empty => Ok(String::new()),
         Content::Distinct => Ok(text),
@@ -363,7 +368,7 @@ mod tests {
             r#"{"a":1,}"#,
             "{} {}",
             r#"{"a":01}"#,
-            r#"{"a":"\ud800"}"#,
+            r#"{"a":"\ud8"}"#,
             "{'a':1}",
         ] {
             let error = check(text).unwrap_err().to_string();

@@ -28,6 +28,7 @@ use skep_auth::{
     Authenticator, Denied, Login, Resumed, SESSION_TIME, SIGN_IN_SECONDS, SignInError, SignInWay,
     provider_error,
 };
+use skep_text::Query;
 use tokio::time::{Instant, timeout};
 
 use self::cookies::{Cookie, SameSite};
@@ -36,7 +37,7 @@ use crate::config::GatewayConfig;
 use crate::identity::DirectoryFeed;
 use crate::incoming::Client;
 use crate::limits::ADMISSION_REFRESH_TIMEOUT;
-use crate::rest::{Problem, percent_decoded, read_body, refused};
+use crate::rest::{Problem, read_body, refused};
 
 /// Tells the page how to sign in, on each answer with status 401.
 const WAY: HeaderName = HeaderName::from_static("x-skep-sign-in");
@@ -360,22 +361,15 @@ fn is_view(path: &str) -> bool {
 
 /// A value behind the question mark.
 fn parameter(head: &Parts, name: &str) -> Option<String> {
-    field(head.uri.query()?, name)
+    Query::parse(head.uri.query()?).get(name).map(str::to_owned)
 }
 
 fn of_form(body: &[u8]) -> Option<Credentials> {
-    let body = std::str::from_utf8(body).ok()?;
+    let form = Query::parse(body);
     Some(Credentials {
-        username: field(body, "username")?,
-        password: field(body, "password")?,
+        username: form.get("username")?.to_owned(),
+        password: form.get("password")?.to_owned(),
     })
-}
-
-/// A field of a form, or of what stands behind the question mark.
-fn field(form: &str, name: &str) -> Option<String> {
-    let mut fields = form.split('&').filter_map(|field| field.split_once('='));
-    let (_, value) = fields.find(|(known, _)| *known == name)?;
-    String::from_utf8(percent_decoded(&value.replace('+', " "))).ok()
 }
 
 #[cfg(test)]
@@ -401,8 +395,8 @@ mod tests {
     #[test]
     fn forms_are_read_as_browsers_write_them() {
         let form = "username=d%26mo&password=a+b%2Bc";
-        assert_eq!(field(form, "username").as_deref(), Some("d&mo"));
-        assert_eq!(field(form, "password").as_deref(), Some("a b+c"));
-        assert_eq!(field(form, "other"), None);
+        let given = of_form(form.as_bytes()).map(|it| [it.username, it.password]);
+        assert_eq!(given, Some(["d&mo", "a b+c"].map(str::to_owned)));
+        assert!(of_form(b"username=demo").is_none());
     }
 }

@@ -143,7 +143,12 @@ pub async fn show_newer(State(admin): State<Arc<dyn Admin>>, Path(id): Path<Stri
 
 /// `GET /actuator/backups`; with `?all=true`, base backups too.
 pub async fn list(State(admin): State<Arc<dyn Admin>>, RawQuery(query): RawQuery) -> Response {
-    if query.as_deref() == Some("all=true") {
+    // As in Zeebe, other parameters are ignored.
+    let has_bases = match skep_text::Query::parse(query.unwrap_or_default()).flag("all") {
+        Ok(has_bases) => has_bases,
+        Err(error) => return message(StatusCode::BAD_REQUEST, &error.to_string()),
+    };
+    if has_bases {
         match admin.call(ListAllBackups {}).await {
             Ok(all) => return listed(&all),
             // Brokers of 0.3.0 have no base backups of this kind.
@@ -197,16 +202,12 @@ pub async fn recovery(State(admin): State<Arc<dyn Admin>>) -> Response {
 
 /// `GET /actuator/backupTimelines`.
 pub async fn timelines(State(admin): State<Arc<dyn Admin>>, RawQuery(query): RawQuery) -> Response {
-    let query = query.unwrap_or_default();
-    let since = query
-        .split('&')
-        .find_map(|part| part.strip_prefix("sinceMs="));
-    match since.map(str::parse).transpose() {
+    let since = crate::query::read(query.as_deref(), &["sinceMs"], |query| {
+        query.value("sinceMs", "a time in epoch milliseconds")
+    });
+    match since {
         Ok(since_ms) => ok(admin.call(GetBackupHistory { since_ms }).await),
-        Err(_) => message(
-            StatusCode::BAD_REQUEST,
-            "sinceMs must be a time in epoch milliseconds",
-        ),
+        Err(error) => failed(&error),
     }
 }
 

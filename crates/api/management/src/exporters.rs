@@ -18,7 +18,7 @@ use skep_admin::{
 
 use crate::admission::read_body;
 use crate::responses::{failed, json_response, ok};
-use crate::{dry_run, views};
+use crate::views;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -101,7 +101,7 @@ fn parse(method: &Method, path: &str, query: Option<&str>, body: &[u8]) -> Reply
     Ok(ChangeExporter {
         id: id.to_owned(),
         change,
-        dry_run: dry_run::is_wanted(query)?,
+        dry_run: crate::query::is_dry_run(query)?,
     })
 }
 

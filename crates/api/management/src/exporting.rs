@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use skep_admin::{Admin, ChangeExporting, ExportingChange};
 
-use crate::responses::{message, no_content};
+use crate::responses::{failed, message, no_content};
 
 /// `POST /actuator/exporting/{operation}`, as in Zeebe: answers 204, or 500 with a message.
 pub async fn change(
@@ -15,8 +15,10 @@ pub async fn change(
     Path(operation): Path<String>,
     RawQuery(query): RawQuery,
 ) -> Response {
-    let query = query.unwrap_or_default();
-    let soft = query.split('&').any(|part| part == "soft=true");
+    let soft = match crate::query::read(query.as_deref(), &["soft"], |query| query.flag("soft")) {
+        Ok(soft) => soft,
+        Err(error) => return failed(&error),
+    };
     let change = match (operation.as_str(), soft) {
         ("pause", false) => ExportingChange::Pause,
         ("pause", true) => ExportingChange::SoftPause,

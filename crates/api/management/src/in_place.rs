@@ -49,7 +49,7 @@ pub async fn start(
         Err(refusal) => return *refusal,
     };
     let wanted = wanted.and_then(|wanted| {
-        let dry_run = crate::dry_run::is_wanted(query.as_deref())? || wanted.dry_run;
+        let dry_run = crate::query::is_dry_run(query.as_deref())? || wanted.dry_run;
         Ok((target(&wanted)?, wanted.restore_identity, dry_run))
     });
     let (target, restore_identity, dry_run) = match wanted {
@@ -118,8 +118,7 @@ pub async fn discard(
 /// `PATCH /v2/mode`. Camunda's brokers need a recovery mode for a restore. Skep's serve until they
 /// switch, so this changes nothing.
 pub async fn mode(RawQuery(query): RawQuery) -> Response {
-    let query = query.unwrap_or_default();
-    match query.split('&').find_map(|part| part.strip_prefix("mode=")) {
+    match skep_text::Query::parse(query.unwrap_or_default()).get("mode") {
         Some("RECOVERING" | "PROCESSING") => no_content(Ok(())),
         _ => message(StatusCode::BAD_REQUEST, "mode is RECOVERING or PROCESSING"),
     }

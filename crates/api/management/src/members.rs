@@ -9,7 +9,6 @@ use serde::Deserialize;
 use serde_json::json;
 use skep_admin::{AcceptEmptyStart, Admin, GetClusterStatus, RecoverCluster, Reply, RequestError};
 
-use crate::dry_run;
 use crate::responses::ok;
 
 #[derive(Default, Deserialize)]
@@ -28,7 +27,7 @@ fn options(query: Option<String>, body: &[u8]) -> Reply<Options> {
             ))
         })?,
     };
-    options.dry_run |= dry_run::is_wanted(query.as_deref())?;
+    options.dry_run |= crate::query::is_dry_run(query.as_deref())?;
     Ok(options)
 }
 

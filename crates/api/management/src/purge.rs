@@ -9,7 +9,6 @@ use axum::response::Response;
 use serde_json::{Value, json};
 use skep_admin::{Admin, GetCluster, Purge, Reply, RequestError};
 
-use crate::dry_run;
 use crate::responses::{failed, json_response};
 
 /// `POST /actuator/cluster/purge`.
@@ -25,7 +24,7 @@ pub async fn purge(
 }
 
 async fn execute(admin: &dyn Admin, query: Option<&str>, body: &[u8]) -> Reply<Value> {
-    let dry_run = dry_run::is_wanted(query)?;
+    let dry_run = crate::query::is_dry_run(query)?;
     if !matches!(body.trim_ascii(), b"" | b"{}") {
         let text = "A purge takes no body; for a dry run, add ?dryRun=true. Nothing was executed";
         return Err(RequestError::Invalid(text.to_owned()));

@@ -19,7 +19,6 @@ use skep_admin::{
 };
 
 use crate::admission::read_body;
-use crate::dry_run;
 use crate::responses::{failed, json_response, ok};
 
 /// The body of a request for a role change.
@@ -127,11 +126,9 @@ pub async fn change<C: Change>(
 
 /// `GET /actuator/standby`.
 pub async fn status(State(admin): State<Arc<dyn Admin>>, RawQuery(query): RawQuery) -> Response {
-    match query.filter(|query| !query.is_empty()) {
-        Some(query) => failed(&invalid(&format!(
-            "The query '{query}' is not valid; expected none"
-        ))),
-        None => ok(admin.call(GetStandby {}).await),
+    match crate::query::read(query.as_deref(), &[], |_| Ok(())) {
+        Ok(()) => ok(admin.call(GetStandby {}).await),
+        Err(error) => failed(&error),
     }
 }
 
@@ -145,24 +142,13 @@ pub async fn diverged(State(admin): State<Arc<dyn Admin>>, RawQuery(query): RawQ
 }
 
 fn page(text: &str) -> Reply<Query> {
-    fn set_once<T, E>(field: &mut Option<T>, value: Result<T, E>) -> bool {
-        value.is_ok_and(|value| field.replace(value).is_none())
-    }
-    let mut query = Query::default();
-    for pair in text.split('&').filter(|pair| !pair.is_empty()) {
-        let is_valid = match pair.split_once('=') {
-            Some(("timeline", value)) => set_once(&mut query.timeline, value.parse()),
-            Some(("after", value)) => set_once(&mut query.after, value.parse().map(InstanceKey)),
-            Some(("limit", value)) => set_once(&mut query.limit, value.parse()),
-            _ => false,
-        };
-        if !is_valid {
-            return Err(invalid(&format!(
-                "The parameter '{pair}' is not valid; expected timeline, after or limit, each once and with a number"
-            )));
-        }
-    }
-    Ok(query)
+    crate::query::read(Some(text), &["timeline", "after", "limit"], |query| {
+        Ok(Query {
+            timeline: query.value("timeline", "a number")?,
+            after: query.value("after", "a key")?.map(InstanceKey),
+            limit: query.value("limit", "a number")?,
+        })
+    })
 }
 
 fn parse<C: Change>(query: Option<&str>, body: &[u8]) -> Reply<C::Operation> {
@@ -173,7 +159,7 @@ fn parse<C: Change>(query: Option<&str>, body: &[u8]) -> Reply<C::Operation> {
         // serde would read an array as the fields in their order.
         _ => return Err(invalid("The body must be a JSON object")),
     };
-    change.operation(dry_run::is_wanted(query)?)
+    change.operation(crate::query::is_dry_run(query)?)
 }
 
 fn invalid(text: &str) -> RequestError {

@@ -88,7 +88,7 @@ async fn serve(served: Served, server: Server, request: Request) -> Response {
         // The REST request of a tool is admitted again, with the priority of its route.
         let mut memory = config.capacity.memory.reservation(true);
         let until = begun + config.request_timeout;
-        let body = asked::read(body, config.max_message_size, until, Some(&mut memory)).await?;
+        let body = asked::read_request(&head.headers, body, config, until, &mut memory).await?;
         let JsonText(body) = JsonText::read(&head.headers, body)?;
         let response = answer(&served, server, &head, &body).await;
         skep_gateway::rest::unsent::count(&config.capacity.memory, response, false).await

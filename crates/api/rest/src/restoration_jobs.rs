@@ -43,7 +43,7 @@ pub async fn start(
     SelectionBody(selection): SelectionBody,
 ) -> Result<Json<Job>, Problem> {
     // Other routes have `?dryRun=true`, which must not be ignored.
-    if !asked.query.is_empty() {
+    if asked.query.pairs().next().is_some() {
         return Err(Problem::invalid_argument(
             "Expected no query parameters. For a dry run, use mode PREVIEW",
         ));

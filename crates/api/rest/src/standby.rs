@@ -27,11 +27,7 @@ answers! {
 
 /// Gets the role.
 pub async fn status(asked: Asked, (): ()) -> Result<Json<Site>, Problem> {
-    if !asked.query.is_empty() {
-        return Err(Problem::invalid_argument(
-            "This route has no query parameters",
-        ));
-    }
+    asked.query.require_known(&[])?;
     let topology = asked.gateway.brokers.topology();
     let status = match topology.site() {
         SiteRole::Primary => StandbyStatus::default(),

@@ -5,7 +5,6 @@
 //! `object_store` expects the endpoint of the bucket itself, so the bucket is added to the endpoint
 //! first.
 
-use std::net::Ipv4Addr;
 use std::str::FromStr;
 use std::sync::Arc;
 
@@ -176,25 +175,12 @@ fn with_place_of_bucket(config: &S3Config, builder: AmazonS3Builder) -> AmazonS3
 /// The endpoint with the bucket in its host name, unless it is there already. `None` for an IP
 /// address, which cannot contain a bucket.
 fn endpoint_of_bucket(endpoint: &str, bucket: &str) -> Option<String> {
-    let (scheme, rest) = endpoint.split_once("://")?;
-    let (authority, path) = match rest.split_once('/') {
-        Some((authority, path)) => (authority, format!("/{path}")),
-        None => (rest, String::new()),
-    };
-    let (user, host) = match authority.rsplit_once('@') {
-        Some((user, host)) => (format!("{user}@"), host),
-        None => (String::new(), authority),
-    };
-    let name = host.split(':').next().unwrap_or(host);
-    if host.starts_with('[') || name.parse::<Ipv4Addr>().is_ok() {
-        return None;
+    let mut url = url::Url::parse(endpoint).ok()?;
+    let host = url.domain()?;
+    if !host.starts_with(&format!("{bucket}.")) {
+        url.set_host(Some(&format!("{bucket}.{host}"))).ok()?;
     }
-    let of_bucket = if host.starts_with(&format!("{bucket}.")) {
-        host.to_owned()
-    } else {
-        format!("{bucket}.{host}")
-    };
-    Some(format!("{scheme}://{user}{of_bucket}{path}"))
+    Some(url.as_str().trim_end_matches('/').to_owned())
 }
 
 #[cfg(test)]

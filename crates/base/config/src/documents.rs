@@ -80,7 +80,7 @@ pub(crate) fn documents(
 ) -> Result<Vec<Document>, ConfigError> {
     let all = match format {
         Format::Yaml => of_yaml(path, text)?,
-        Format::Properties => java::properties(path, text)?,
+        Format::Properties => java::documents(path, text)?,
         Format::Xml => {
             return Err(ConfigError::File {
                 path: path.to_owned(),

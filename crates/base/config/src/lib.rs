@@ -20,7 +20,6 @@ mod broker;
 mod cluster;
 mod continuous;
 mod documents;
-mod encoding;
 mod endpoints;
 mod error;
 mod exporters;

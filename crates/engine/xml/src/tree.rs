@@ -25,16 +25,8 @@ use crate::limits::{
 pub enum XmlError {
     #[error("the resource has {0} bytes, and {XML_BYTES_MAX} are allowed")]
     TooLarge(usize),
-    #[error(
-        "the resource is not UTF-8 at byte {0}: it was saved in an older code page; save it as UTF-8, or declare its encoding"
-    )]
-    NotUtf8(usize),
-    #[error("the resource starts like UTF-16, but is not valid UTF-16: save it as UTF-8")]
-    NotUtf16,
-    #[error("the encoding '{0}' is not known: save the resource as UTF-8")]
-    Encoding(String),
-    #[error("the resource declares the encoding {0}, but is not valid in it: save it as UTF-8")]
-    NotAsDeclared(&'static str),
+    #[error(transparent)]
+    Encoding(#[from] skep_text::DecodeError),
     #[error("the XML cannot be parsed: it is {0}")]
     NoModel(Kind),
     #[error("the XML cannot be parsed: {0}")]
@@ -90,7 +82,7 @@ pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, XmlError> {
     }
     match Kind::of_binary(bytes) {
         Some(kind) => Err(XmlError::NoModel(kind)),
-        None => encoding::decode(bytes),
+        None => Ok(encoding::decode(bytes)?),
     }
 }
 

@@ -1,11 +1,9 @@
-//! Text from other sources: how to show it safely in a terminal, and how to decode files.
+//! Text from other sources: how to show it safely in a terminal.
 //!
 //! Ids, names and messages come from models, variables and other programs. In a terminal, a control
 //! character could move the cursor, hide text or begin a line that looks like Skep's own output.
 
 use std::fmt::Write as _;
-
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 /// The text on one line; characters that a terminal would interpret are escaped, for example as
 /// `\u{9b}`.
@@ -52,20 +50,7 @@ pub fn counted(count: impl ToString, noun: &str) -> String {
 
 /// Whether a file has nothing but white space and a byte-order mark.
 pub fn is_blank(bytes: &[u8]) -> bool {
-    decode(bytes).is_some_and(|text| text.trim().is_empty())
-}
-
-/// Decodes a file in UTF-8 or UTF-16; `None` if it is neither.
-pub fn decode(bytes: &[u8]) -> Option<String> {
-    // JSON begins with an ASCII character, which reveals UTF-16 without a byte-order mark.
-    let unmarked = match bytes {
-        [0, 1..=0x7f, ..] => UTF_16BE,
-        [1..=0x7f, 0, ..] => UTF_16LE,
-        _ => UTF_8,
-    };
-    let (encoding, mark) = Encoding::for_bom(bytes).unwrap_or((unmarked, 0));
-    let text = encoding.decode_without_bom_handling_and_without_replacement(&bytes[mark..]);
-    text.map(std::borrow::Cow::into_owned)
+    skep_text::decode(bytes).is_ok_and(|text| text.trim().is_empty())
 }
 
 #[cfg(test)]
@@ -90,17 +75,5 @@ mod tests {
     fn lines_of_a_message_never_begin_where_ours_do() {
         assert_eq!(lines("two errors:\n- one\r\n"), "two errors:\n  - one");
         assert_eq!(lines("a\n\u{9b}2Jerror: x"), "a\n  \\u{9b}2Jerror: x");
-    }
-
-    #[test]
-    fn files_with_a_byte_order_mark_are_read() {
-        let utf16: Vec<u8> = "\u{feff}{\"a\": \"ü\"}"
-            .encode_utf16()
-            .flat_map(u16::to_le_bytes)
-            .collect();
-        assert_eq!(decode(&utf16).as_deref(), Some("{\"a\": \"ü\"}"));
-        assert_eq!(decode("\u{feff}{}".as_bytes()).as_deref(), Some("{}"));
-        assert_eq!(decode(&utf16[2..]), decode(&utf16));
-        assert_eq!(decode(b"caf\xe9"), None);
     }
 }

@@ -31,9 +31,8 @@ pub fn read(given: &str) -> Result<String, Failure> {
         }
         _ => return checked(given, "--variables"),
     };
-    let text = text::decode(&bytes).ok_or_else(|| {
-        let advice = "it is neither UTF-8 nor UTF-16. Save it as UTF-8";
-        Failure::new(Code::Usage, format!("--variables: read {place}: {advice}"))
+    let text = skep_text::decode(&bytes).map_err(|error| {
+        Failure::new(Code::Usage, format!("--variables: read {place}: {error}"))
     })?;
     checked(&text, &format!("--variables: {place}"))
 }

@@ -152,7 +152,7 @@ fn incarnation_name(incarnation: [u8; 16]) -> String {
     match incarnation == [0; 16] {
         true => "data of a cluster that was never restored".to_owned(),
         false => {
-            let hex: String = incarnation.iter().map(|b| format!("{b:02x}")).collect();
+            let hex = data_encoding::HEXLOWER.encode(&incarnation);
             format!("data of restore {hex}")
         }
     }

@@ -27,6 +27,7 @@ const OWNERS: &[(&str, &[&str])] = &[
     ("hyper-util", &["http-client", "tls", "load"]),
     ("h2", &["gateway"]),
     ("tonic", &["gateway", "skep", "load"]),
+    ("encoding_rs", &["text"]),
     ("quick-xml", &["xml", "bpmn", "blob"]),
 ];
 

@@ -4,7 +4,7 @@
 use crate::repository::{Repository, Source};
 
 const PURE: &[&str] = &[
-    "engine", "bpmn", "feel", "dmn", "state", "protocol", "xml", "identity",
+    "engine", "bpmn", "feel", "dmn", "state", "protocol", "xml", "identity", "text",
 ];
 
 const BANNED: &[&str] = &[

@@ -7,7 +7,7 @@ import { go } from "../../router.ts";
 export interface Chosen {
   name: string;
   text: string;
-  /** The bytes are deployed, since the text is a guess unless the file is UTF-8. */
+  /** The bytes are deployed, since the broker decides whether they are valid text. */
   bytes: ArrayBuffer;
 }
 
@@ -41,10 +41,18 @@ async function readFile(file: File): Promise<Chosen> {
   const bytes = await file.arrayBuffer();
   const start = new TextDecoder("latin1").decode(bytes.slice(0, 100));
   const marked = { ÿþ: "utf-16le", þÿ: "utf-16be" }[start.slice(0, 2)];
-  const declared = /^<\?xml[^>]*encoding=["'](iso-8859-(?:[1-9]|15)|windows-125[0-8])["']/i.exec(
-    start,
-  )?.[1];
-  return { name: file.name, text: new TextDecoder(marked ?? declared).decode(bytes), bytes };
+  // A declaration that is readable as ASCII is not UTF-16, whatever it says.
+  const declared = /^<\?xml[^>]*encoding\s*=\s*["'](?!utf-16|unicode)([^"']+)/i.exec(start)?.[1];
+  return { name: file.name, text: decoder(marked ?? declared).decode(bytes), bytes };
+}
+
+/** The broker, too, reads a file with an unknown label as UTF-8. */
+function decoder(label: string | undefined): TextDecoder {
+  try {
+    return new TextDecoder(label);
+  } catch {
+    return new TextDecoder();
+  }
 }
 
 export function setChosen(files: Chosen[]): void {

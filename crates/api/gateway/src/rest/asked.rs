@@ -13,17 +13,18 @@ use serde_json::Value;
 use skep_dispatch::Queries;
 use skep_protocol::{Actor, OperationReference, Tenant};
 use skep_system::memory::Reservation;
+use skep_text::{Query, replace_unpaired_surrogates};
 use tokio::time::{Instant, timeout_at};
 
 use super::incomplete::Incomplete;
 use super::live::Live;
-use super::multipart::percent_decoded;
 use super::older::Older;
 use super::problem::Problem;
 use super::search::Indexes;
 use super::shape::{Schemas, Shape};
 use crate::access::Caller;
 use crate::commands::{Gateway, Terms};
+use crate::config::GatewayConfig;
 use crate::incoming::Client;
 use crate::limits::CLIENT_TIMEOUT_MAX;
 use crate::stored_documents::Documents;
@@ -48,7 +49,7 @@ pub struct Asked {
     /// The values in its path, decoded, in order.
     pub parameters: Vec<String>,
     /// What stands behind the question mark.
-    pub query: String,
+    pub query: Query,
     pub headers: HeaderMap,
     /// Whether its searches lacked history.
     pub incomplete: Arc<Incomplete>,
@@ -72,12 +73,7 @@ impl Asked {
 
     /// The value of a parameter behind the question mark.
     pub fn query(&self, name: &str) -> Option<String> {
-        let mut pairs = self
-            .query
-            .split('&')
-            .filter_map(|pair| pair.split_once('='));
-        let (_, value) = pairs.find(|(key, _)| *key == name)?;
-        String::from_utf8(percent_decoded(value)).ok()
+        self.query.get(name).map(str::to_owned)
     }
 
     /// The time limit of the gateway, and no reference.
@@ -301,6 +297,21 @@ impl<T: Shape + Serialize> Answer for Created<T> {
     fn respond(self, older: Option<Older>) -> Response {
         (StatusCode::CREATED, Json(self.0).respond(older)).into_response()
     }
+}
+
+/// Reads the body of a request to the API. Only multipart bodies are not JSON.
+pub async fn read_request(
+    headers: &HeaderMap,
+    body: Body,
+    config: &GatewayConfig,
+    until: Instant,
+    memory: &mut Reservation,
+) -> Result<Bytes, Problem> {
+    let body = read(body, config.max_message_size, until, Some(memory)).await?;
+    Ok(match replace_unpaired_surrogates(&body) {
+        Some(replaced) if !kind(headers).starts_with("multipart/") => replaced.into(),
+        _ => body,
+    })
 }
 
 /// Reads a body of at most `bytes_max`.

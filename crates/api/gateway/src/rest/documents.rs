@@ -129,10 +129,8 @@ fn check_store(store_id: Option<String>) -> Result<(), Problem> {
 }
 
 /// Stores a document.
-pub async fn create(mut asked: Asked, form: Form) -> Result<Stored, Problem> {
+pub async fn create(asked: Asked, form: Form) -> Result<Stored, Problem> {
     let documents = destination(&asked)?;
-    // Clients encode a space as `+` here, but as `%20` in the path that they read the document from.
-    asked.query = asked.query.replace('+', "%20");
     let id = asked.query("documentId").filter(|id| !id.is_empty());
     let mut form = form
         .receive(&documents, &asked.gateway.config, Expected::One(id))

@@ -12,9 +12,9 @@ use serde_json::Value;
 use skep_protocol::Command;
 use skep_protocol::preview::{self, Fate, Place, WaitKind};
 use skep_protocol::values::{BpmnElementType, IncidentErrorType};
+use skep_text::Query;
 
 use super::asked::{Answer, Asked, Json};
-use super::multipart::percent_decoded;
 use super::older::Older;
 use super::problem::Problem;
 use super::shape::{Key, Schemas, Shape, answers};
@@ -127,37 +127,13 @@ fn is_dry_run(name: &str) -> bool {
 
 /// Whether a query asks for a dry run of a route with these parameters. Whoever has tried to ask
 /// for one and failed must not execute the command.
-pub fn is_wanted(query: &str, known: &[&str]) -> Result<bool, Problem> {
-    let mut wanted = None;
-    for pair in query.split('&') {
-        let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-        let name = percent_decoded(name);
-        let name = String::from_utf8_lossy(&name);
-        if !is_dry_run(&name) {
-            continue;
-        }
-        let is_dry = match value {
-            "true" => true,
-            "false" => false,
-            _ => {
-                let detail =
-                    format!("The value for {DRY_RUN} is '{value}' but must be 'true' or 'false'.");
-                return Err(Problem::invalid_argument(detail));
-            }
-        };
-        if name != DRY_RUN {
-            let detail = format!("The parameter '{name}' is not known. Write {DRY_RUN}");
-            return Err(Problem::invalid_argument(detail));
-        }
-        if wanted
-            .replace(is_dry)
-            .is_some_and(|before| before != is_dry)
-        {
-            let detail = format!("The parameter {DRY_RUN} is both true and false");
-            return Err(Problem::invalid_argument(detail));
-        }
+pub fn is_wanted(query: &Query, known: &[&str]) -> Result<bool, Problem> {
+    let mut names = query.pairs().map(|(name, _)| name);
+    if let Some(name) = names.find(|name| is_dry_run(name) && *name != DRY_RUN) {
+        let detail = format!("The parameter '{name}' is not known. Write {DRY_RUN}");
+        return Err(Problem::invalid_argument(detail));
     }
-    let is_wanted = wanted.unwrap_or(false);
+    let is_wanted = query.flag(DRY_RUN)?;
     if is_wanted && !known.contains(&DRY_RUN) {
         let detail = "This request has no dry run, and nothing was executed";
         return Err(Problem::invalid_argument(detail));
@@ -341,23 +317,33 @@ mod tests {
     #[test]
     fn a_misspelt_dry_run_is_refused_and_not_ignored() {
         for query in ["", "a=b", "dryRun=false", "a&dryRun=false&dryRun=false"] {
-            assert_eq!(is_wanted(query, &[DRY_RUN]), Ok(false), "{query}");
+            assert_eq!(
+                is_wanted(&Query::parse(query), &[DRY_RUN]),
+                Ok(false),
+                "{query}"
+            );
         }
-        for query in ["dryRun=true", "a=b&dryRun=true", "dry%52un=true"] {
-            assert_eq!(is_wanted(query, &[DRY_RUN]), Ok(true), "{query}");
-            assert!(is_wanted(query, &[]).is_err(), "{query}");
+        for query in ["dryRun=true", "a=b&dryRun=true", "dry%52un=TRUE"] {
+            assert_eq!(
+                is_wanted(&Query::parse(query), &[DRY_RUN]),
+                Ok(true),
+                "{query}"
+            );
+            assert!(is_wanted(&Query::parse(query), &[]).is_err(), "{query}");
         }
         for query in [
             "dryRun",
             "dryRun=",
             "dryRun=1",
-            "dryRun=TRUE",
             "dryrun=true",
             "dry_run=true",
             "dry-run",
             "dryRun=true&dryRun=false",
         ] {
-            assert!(is_wanted(query, &[DRY_RUN]).is_err(), "{query}");
+            assert!(
+                is_wanted(&Query::parse(query), &[DRY_RUN]).is_err(),
+                "{query}"
+            );
         }
     }
 }

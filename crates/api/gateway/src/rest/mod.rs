@@ -26,7 +26,6 @@ pub mod unsent;
 pub mod user_tasks;
 
 pub use asked::{kind as media_type, read as read_body};
-pub use multipart::percent_decoded;
 pub use problem::Problem;
 
 use std::future::Future;
@@ -45,6 +44,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use skep_auth::{Authenticator, Denied, Operator};
 use skep_dispatch::{Brokers, Queries};
+use skep_text::Query;
 use skep_tls::Listener;
 use tokio::time::{Instant, timeout};
 use tracing::warn;
@@ -250,7 +250,11 @@ async fn serve(
             admit(&served.gateway, &head, rule).await?
         };
         let known = route.map_or(&[][..], |route| route.query);
-        let is_dry_run = dry_runs::is_wanted(uri.query().unwrap_or_default(), known)?;
+        let query = Query::parse(uri.query().unwrap_or_default());
+        known
+            .iter()
+            .try_for_each(|name| query.require_single(name))?;
+        let is_dry_run = dry_runs::is_wanted(&query, known)?;
         let mut stream = Body::empty();
         let mut memory = config.capacity.memory.reservation(!is_new_work(uri.path()));
         let body = match route {
@@ -262,7 +266,7 @@ async fn serve(
             Some(_) => {
                 check_unasked(&head)?;
                 let until = begun + config.request_timeout;
-                asked::read(body, config.max_message_size, until, Some(&mut memory)).await?
+                asked::read_request(&head.headers, body, config, until, &mut memory).await?
             }
             None => Bytes::new(),
         };
@@ -278,7 +282,7 @@ async fn serve(
             documents: Arc::clone(&served.documents),
             route: route.map_or_else(String::new, Route::name),
             parameters: Vec::new(),
-            query: uri.query().unwrap_or_default().to_owned(),
+            query,
             headers: head.headers,
             incomplete: Arc::default(),
         };

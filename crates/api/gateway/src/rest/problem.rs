@@ -1,9 +1,8 @@
 //! Problem documents (RFC 9457): the answers to failed requests.
 
-use std::fmt::Write as _;
-
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use skep_protocol::access::Forbidden;
 
 use super::shape::answers;
@@ -147,18 +146,30 @@ impl IntoResponse for Problem {
     }
 }
 
+impl From<skep_text::QueryError> for Problem {
+    fn from(error: skep_text::QueryError) -> Problem {
+        Problem::invalid_argument(format!("{error}."))
+    }
+}
+
 /// A path as a valid URI: Java's clients cannot read the problem otherwise.
 fn as_uri(path: &str) -> String {
-    let mut uri = String::with_capacity(path.len());
-    for byte in path.bytes() {
-        match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' => uri.push(char::from(byte)),
-            _ if b"-._~!$&'()*+,;=:@/%".contains(&byte) => uri.push(char::from(byte)),
-            // Writing to a text never fails.
-            _ => drop(write!(uri, "%{byte:02X}")),
-        }
-    }
-    uri
+    const ILLEGAL: &AsciiSet = &CONTROLS
+        .add(b' ')
+        .add(b'"')
+        .add(b'#')
+        .add(b'<')
+        .add(b'>')
+        .add(b'?')
+        .add(b'[')
+        .add(b'\\')
+        .add(b']')
+        .add(b'^')
+        .add(b'`')
+        .add(b'{')
+        .add(b'|')
+        .add(b'}');
+    utf8_percent_encode(path, ILLEGAL).to_string()
 }
 
 #[cfg(test)]

@@ -90,7 +90,7 @@ async fn links_of_desktop_modeler_lead_to_the_console() {
             "/processes/a%C3%A4?version=2",
         ),
         ("/operate/processes?process=a&version=all", "/processes/a"),
-        ("/operate/processes?process=..//b", "/processes"),
+        ("/operate/processes?process=..//b", "/processes/..%2F%2Fb"),
         (
             "/operate/decisions?name=price&version=3",
             "/decisions/price?version=3",

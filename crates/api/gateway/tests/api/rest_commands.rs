@@ -46,6 +46,27 @@ macro_rules! same {
 }
 
 #[tokio::test]
+async fn half_an_emoji_becomes_a_replacement_character() {
+    let (rest, mut grpc) = both().await;
+    let (job_key, variables) = (key(1, 7), r#"{"\ud83d":"a\ud83d"}"#);
+    let body = format!(r#"{{"errorMessage":"no\ud83d","variables":{variables}}}"#);
+    let path = format!("/v2/jobs/{job_key}/failure");
+    assert_eq!(rest.call("POST", &path, &body).await.status, 204);
+    let request = FailJobRequest {
+        job_key,
+        error_message: "no\u{fffd}".to_owned(),
+        variables: variables.to_owned(),
+        ..Default::default()
+    };
+    grpc.client.fail_job(request).await.unwrap();
+    expect_same(&rest, &path);
+    let RecordValue::Job(job) = rest.brokers.seen().pop().unwrap().1.value else {
+        panic!("the command is not about a job");
+    };
+    assert_eq!(job.variables, r#"{"\ufffd":"a\ufffd"}"#);
+}
+
+#[tokio::test]
 async fn commands_about_instances_are_those_of_grpc() {
     let mut both = both().await;
     let instance = key(1, 7);

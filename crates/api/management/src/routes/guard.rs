@@ -285,11 +285,11 @@ fn is_forged(head: &Parts) -> bool {
 }
 
 /// The physical tenant that a request selects, unless it is the only one.
-fn other_tenant(head: &Parts) -> Option<&str> {
-    let pairs = head.uri.query()?.split('&');
-    pairs
-        .filter_map(|pair| pair.strip_prefix("physicalTenantId="))
-        .find(|id| *id != "default")
+fn other_tenant(head: &Parts) -> Option<String> {
+    let query = skep_text::Query::parse(head.uri.query()?);
+    let mut pairs = query.pairs();
+    let other = pairs.find(|(name, id)| *name == crate::query::PHYSICAL_TENANT && *id != "default");
+    other.map(|(_, id)| id.to_owned())
 }
 
 fn find(paths: &[(&str, Endpoint)], path: &str) -> Option<Endpoint> {

@@ -13,6 +13,8 @@ use skep_admin::layout::{BROKERS_MAX, PARTITIONS_MAX};
 use skep_admin::scaling::{Brokers, Goal};
 use skep_admin::{ChangeCluster, Reply, RequestError};
 
+use crate::query::DRY_RUN;
+
 /// A number in a request.
 pub struct Number(&'static str, RangeInclusive<u32>);
 
@@ -68,22 +70,19 @@ pub enum Parameter {
 }
 
 impl Parameter {
-    fn usage(self) -> &'static str {
+    const fn name(self) -> &'static str {
         match self {
-            Parameter::Force => ", force=true|false",
-            Parameter::ReplicationFactor => ", replicationFactor=N",
+            Parameter::Force => "force",
+            Parameter::ReplicationFactor => "replicationFactor",
         }
     }
 }
 
-const FORCE: &str = "force=true";
-
-/// Whether a query asks for force. `Query::parse` accepts no other spelling.
+/// Whether a query asks for force.
 pub fn is_forced(query: Option<&str>) -> bool {
-    query.unwrap_or_default().split('&').any(|it| it == FORCE)
+    skep_text::Query::parse(query.unwrap_or_default()).flag(Parameter::Force.name()) == Ok(true)
 }
 
-#[derive(Default)]
 pub struct Query {
     pub dry_run: bool,
     force: bool,
@@ -92,32 +91,24 @@ pub struct Query {
 
 impl Query {
     pub fn parse(text: Option<&str>, allowed: &[Parameter]) -> Reply<Query> {
-        let (mut query, mut seen) = (Query::default(), BTreeSet::new());
-        let pairs = text.unwrap_or_default().split('&');
-        for pair in pairs.filter(|pair| !pair.is_empty()) {
-            let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            let name = if name == "dry-run" { "dryRun" } else { name };
-            match (name, value) {
-                ("dryRun", "true" | "false") => query.dry_run = value == "true",
-                ("force", "true" | "false") if allowed.contains(&Parameter::Force) => {
-                    query.force = pair == FORCE;
-                }
-                ("replicationFactor", _) if allowed.contains(&Parameter::ReplicationFactor) => {
-                    query.replication_factor = Some(REPLICATION_FACTOR.parse(value)?);
-                }
-                ("physicalTenantId", "default") => {}
-                _ => {
-                    let others = String::from_iter(allowed.iter().map(|one| one.usage()));
-                    return Err(invalid(format_args!(
-                        "The parameter '{pair}' is not valid here; this request takes dryRun=true|false{others}"
-                    )));
-                }
-            }
-            if !seen.insert(name) {
-                return Err(invalid(format_args!("Give the parameter {name} only once")));
-            }
-        }
-        Ok(query)
+        let known = Vec::from_iter(
+            [DRY_RUN]
+                .into_iter()
+                .chain(allowed.iter().map(|it| it.name())),
+        );
+        let (dry_run, force, factor) = crate::query::read(text, &known, |query| {
+            let factor = query.value::<String>(Parameter::ReplicationFactor.name(), "a number")?;
+            Ok((
+                query.flag(DRY_RUN)?,
+                query.flag(Parameter::Force.name())?,
+                factor,
+            ))
+        })?;
+        Ok(Query {
+            dry_run,
+            force,
+            replication_factor: factor.map(|it| REPLICATION_FACTOR.parse(&it)).transpose()?,
+        })
     }
 
     /// The request for a goal with these parameters.

@@ -7,7 +7,6 @@ mod guard;
 mod observe;
 mod turns;
 
-use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -116,14 +115,6 @@ pub fn place(data: &Path) -> String {
     line(&format!("{}:{}", machine.trim(), data.display()))
 }
 
-fn hexadecimal(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        // Writing to a string cannot fail.
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
-}
-
 impl OwnedStore {
     /// For a broker, which must call [`OwnedStore::activate`] and then [`OwnedStore::run`].
     pub fn new(store: BlobRef, broker: Claimant<'_>) -> OwnedStore {
@@ -139,7 +130,7 @@ impl OwnedStore {
             owner: watch::Sender::new(read_store_owner(broker.directory)),
             restored: marker.map(|marker| Restored {
                 cluster: line(&marker.cluster_id),
-                incarnation: hexadecimal(&marker.incarnation.0),
+                incarnation: data_encoding::HEXLOWER.encode(&marker.incarnation.0),
                 newest_ms: marker.newest_ms,
                 next_timeline: marker.next_timeline,
                 origin: Origin {

@@ -95,26 +95,12 @@ hex_hash!(RootHash, "a root hash of 64 hexadecimal digits");
 
 /// Lower-case hexadecimal.
 pub(crate) fn encode_hex(bytes: &[u8]) -> String {
-    const DIGITS: &[u8; 16] = b"0123456789abcdef";
-    let digit = |nibble: u8| char::from(DIGITS[usize::from(nibble)]);
-    bytes
-        .iter()
-        .flat_map(|byte| [digit(byte >> 4), digit(byte & 15)])
-        .collect()
+    data_encoding::HEXLOWER.encode(bytes)
 }
 
 /// Decodes lower-case hexadecimal only, so that every hash has exactly one spelling.
 pub(crate) fn decode_hex(text: &str) -> Option<Vec<u8>> {
-    let nibble = |digit: u8| match digit {
-        b'0'..=b'9' => Some(digit - b'0'),
-        b'a'..=b'f' => Some(digit - b'a' + 10),
-        _ => None,
-    };
-    let pair = |pair: &[u8]| match pair {
-        [high, low] => Some(nibble(*high)? << 4 | nibble(*low)?),
-        _ => None,
-    };
-    text.as_bytes().chunks(2).map(pair).collect()
+    data_encoding::HEXLOWER.decode(text.as_bytes()).ok()
 }
 
 /// Serializes the keys in manifests as hexadecimal.

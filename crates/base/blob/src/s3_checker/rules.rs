@@ -279,11 +279,7 @@ fn seconds_from_now(time: Option<&str>) -> Option<i64> {
 
 fn check_digests(request: &Message) -> Checked {
     let sha256 = digest(&SHA256, &request.body);
-    let digits: Vec<String> = sha256
-        .as_ref()
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect();
+    let digits = data_encoding::HEXLOWER.encode(sha256.as_ref());
     let payload = request.header("x-amz-content-sha256");
     require(
         payload.is_some(),
@@ -291,7 +287,7 @@ fn check_digests(request: &Message) -> Checked {
         "x-amz-content-sha256 is required",
     )?;
     require(
-        payload.is_some_and(|hash| hash == "UNSIGNED-PAYLOAD" || hash == digits.concat()),
+        payload.is_some_and(|hash| hash == "UNSIGNED-PAYLOAD" || hash == digits),
         "XAmzContentSHA256Mismatch",
         "x-amz-content-sha256 does not match the body",
     )?;

@@ -3,6 +3,7 @@
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
+use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 
 use super::cipher::DataKey;
 use super::ring::slot_path;
@@ -30,7 +31,7 @@ impl MasterKey {
     pub fn parse(text: &str) -> std::result::Result<MasterKey, InvalidKey> {
         let text = text.trim();
         let decoded = match text.len() {
-            64 => decode_hexadecimal(text),
+            64 => HEXLOWER_PERMISSIVE.decode(text.as_bytes()).ok(),
             _ => BASE64_STANDARD.decode(text).ok(),
         };
         let bytes: [u8; 32] = decoded
@@ -42,7 +43,7 @@ impl MasterKey {
     /// Its id, which may be shown.
     pub fn id(&self) -> KeyId {
         let hash = blake3::derive_key("Skep backup store 2026: key id", self.0.bytes());
-        hash[..8].iter().map(|byte| format!("{byte:02x}")).collect()
+        HEXLOWER.encode(&hash[..8])
     }
 
     /// The key of the names in a store that begins with this key. It is derived, because brokers
@@ -60,12 +61,4 @@ impl MasterKey {
         let plain = self.0.open(&slot_path(&self.id()), slot)?;
         Some(DataKey::new(plain[..].try_into().ok()?))
     }
-}
-
-fn decode_hexadecimal(text: &str) -> Option<Vec<u8>> {
-    let pairs = text.as_bytes().chunks(2);
-    let pairs = pairs.map(|pair| std::str::from_utf8(pair).ok());
-    pairs
-        .map(|pair| u8::from_str_radix(pair?, 16).ok())
-        .collect()
 }

@@ -4,7 +4,7 @@
 //! The encrypted form has 64 hexadecimal digits as well, and always the same ones for the same hash:
 //! a permutation of all hashes, made of four rounds of a Feistel network.
 
-use std::fmt::Write as _;
+use data_encoding::HEXLOWER;
 
 use super::cipher::DataKey;
 
@@ -51,7 +51,7 @@ fn mapped(path: &str, map: impl Fn([u8; 32]) -> [u8; 32]) -> String {
         let Some(hash) = hash_of(&segments[index]) else {
             continue;
         };
-        let digits = hexadecimal(map(hash));
+        let digits = HEXLOWER.encode(&map(hash));
         let above = index.checked_sub(1).map(|above| segments[above].clone());
         if above.is_some_and(|above| above.len() == 2 && segments[index].starts_with(&above)) {
             segments[index - 1] = digits[..2].to_owned();
@@ -67,28 +67,7 @@ fn hash_of(segment: &str) -> Option<[u8; 32]> {
     if !matches!(rest.first(), None | Some(b'.')) {
         return None;
     }
-    let mut hash = [0; 32];
-    for (byte, pair) in hash.iter_mut().zip(digits.chunks(2)) {
-        *byte = digit(pair[0])? << 4 | digit(pair[1])?;
-    }
-    Some(hash)
-}
-
-const fn digit(text: u8) -> Option<u8> {
-    match text {
-        b'0'..=b'9' => Some(text - b'0'),
-        b'a'..=b'f' => Some(text - b'a' + 10),
-        _ => None,
-    }
-}
-
-fn hexadecimal(hash: [u8; 32]) -> String {
-    hash.iter()
-        .fold(String::with_capacity(DIGITS), |mut text, byte| {
-            // Writing to a string cannot fail.
-            let _ = write!(text, "{byte:02x}");
-            text
-        })
+    HEXLOWER.decode(digits).ok()?.try_into().ok()
 }
 
 fn swap(hash: [u8; 32]) -> [u8; 32] {

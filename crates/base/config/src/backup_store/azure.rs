@@ -1,7 +1,5 @@
 //! The settings of an Azure container, which may also come as a connection string.
 
-use std::net::IpAddr;
-
 use crate::{ConfigError, Secret, Source};
 
 /// A container of Azure Blob Storage.
@@ -111,13 +109,10 @@ fn endpoint_of(account: &str) -> String {
 
 /// The account is the first part of the host's name or, if that has no name, of the path.
 fn account_of(endpoint: &str) -> Option<String> {
-    let (_, rest) = endpoint.split_once("://")?;
-    let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
-    let host = authority.split(':').next().unwrap_or_default();
-    let has_name = host != "localhost" && !host.is_empty() && host.parse::<IpAddr>().is_err();
-    let account = match has_name {
-        true => host.split('.').next(),
-        false => path.split('/').next(),
+    let url = url::Url::parse(endpoint).ok()?;
+    let account = match url.domain().filter(|name| *name != "localhost") {
+        Some(name) => name.split('.').next(),
+        None => url.path_segments()?.next(),
     };
     account
         .filter(|account| !account.is_empty())

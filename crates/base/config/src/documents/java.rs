@@ -1,15 +1,44 @@
-//! Parses `.properties` files with Spring's document separators, and the `-D` options of a JVM.
+//! Parses Java properties, with Spring's document separators, and the `-D` options of a JVM.
 
 use super::Entries;
 use crate::ConfigError;
 
 const BLANKS: [char; 3] = [' ', '\t', '\u{c}'];
 
+/// A key with its value, and the line on which it begins.
+pub(crate) struct Property {
+    pub key: String,
+    pub value: String,
+    pub line: usize,
+    /// Whether the line has only the key.
+    pub is_bare: bool,
+    /// Whether a separator of Spring's documents precedes it.
+    begins_document: bool,
+}
+
 /// The documents of a `.properties` file.
-pub(super) fn properties(path: &str, text: &str) -> Result<Vec<Entries>, ConfigError> {
+pub(super) fn documents(path: &str, text: &str) -> Result<Vec<Entries>, ConfigError> {
+    let all = properties(text).map_err(|reason| ConfigError::File {
+        path: path.to_owned(),
+        reason,
+    })?;
+    let (mut documents, mut entries) = (Vec::new(), Entries::new());
+    for property in all {
+        if property.begins_document {
+            documents.push(std::mem::take(&mut entries));
+        }
+        let key = property.key.trim_end_matches("[]");
+        entries.push((key.to_owned(), property.value));
+    }
+    documents.push(entries);
+    Ok(documents)
+}
+
+/// The properties of a text. An error shows no value.
+pub(crate) fn properties(text: &str) -> Result<Vec<Property>, String> {
     let text = text.replace("\r\n", "\n");
     let mut lines = text.split(['\n', '\r']).zip(1..);
-    let (mut documents, mut entries) = (Vec::new(), Entries::new());
+    let mut properties = Vec::new();
     let (mut previous_comment, mut is_separated) = (None, false);
     while let Some((whole, number)) = lines.next() {
         let mut line = whole.trim_start_matches(BLANKS);
@@ -26,9 +55,6 @@ pub(super) fn properties(path: &str, text: &str) -> Result<Vec<Entries>, ConfigE
         if line.is_empty() {
             continue;
         }
-        if std::mem::take(&mut is_separated) {
-            documents.push(std::mem::take(&mut entries));
-        }
         let mut joined = String::new();
         while (line.len() - line.trim_end_matches('\\').len()) % 2 == 1 {
             joined.push_str(&line[..line.len() - 1]);
@@ -36,13 +62,19 @@ pub(super) fn properties(path: &str, text: &str) -> Result<Vec<Entries>, ConfigE
                 .next()
                 .map_or("", |(next, _)| next.trim_start_matches(BLANKS));
         }
-        entries.push(entry(&(joined + line)).ok_or_else(|| ConfigError::File {
-            path: path.to_owned(),
-            reason: format!("line {number} has an invalid \\u escape; write a backslash as \\\\"),
-        })?);
+        joined.push_str(line);
+        let (key, value) = entry(&joined).ok_or_else(|| {
+            format!("line {number} has an invalid \\u escape; write a backslash as \\\\")
+        })?;
+        properties.push(Property {
+            is_bare: key == joined,
+            key,
+            value,
+            line: number,
+            begins_document: std::mem::take(&mut is_separated),
+        });
     }
-    documents.push(entries);
-    Ok(documents)
+    Ok(properties)
 }
 
 fn entry(line: &str) -> Option<(String, String)> {
@@ -55,13 +87,11 @@ fn entry(line: &str) -> Option<(String, String)> {
     let (key, rest) = line.split_at(end.unwrap_or(line.len()));
     let rest = rest.trim_start_matches(BLANKS);
     let value = rest.strip_prefix(['=', ':']).unwrap_or(rest);
-    Some((
-        unescape(key.trim_end_matches("[]"))?,
-        unescape(value.trim_start_matches(BLANKS))?,
-    ))
+    Some((unescape(key)?, unescape(value.trim_start_matches(BLANKS))?))
 }
 
-fn unescape(text: &str) -> Option<String> {
+/// Replaces the escape sequences of a Java string; `None` if one is incomplete.
+pub(crate) fn unescape(text: &str) -> Option<String> {
     let (mut chars, mut units) = (text.chars(), Vec::new());
     while let Some(mut c) = chars.next() {
         if c == '\\' {

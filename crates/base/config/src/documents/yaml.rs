@@ -22,7 +22,7 @@ pub(crate) struct YamlError {
 /// The documents of a text. Each scalar is a string or null.
 pub(crate) fn parse(text: &str) -> Result<Vec<Value>, YamlError> {
     let mut reader = Reader {
-        parser: Parser::new_from_str(text.trim_start_matches('\u{feff}')),
+        parser: Parser::new_from_str(text),
         at: Marker::default(),
         anchors: BTreeMap::new(),
         bytes: 0,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::kafka_properties::unescape;
+use crate::documents::java::unescape;
 
 /// The options of `MODULE FLAG name="…" …;`, if it names one of these modules.
 pub(super) fn login(text: &str, modules: &[&str]) -> Option<BTreeMap<String, String>> {

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::Arguments;
+use crate::documents::java;
 use crate::{ConfigError, units};
 
 const ARGUMENT: &str = "producer.config";
@@ -53,23 +54,16 @@ impl<'a> Properties<'a> {
             args,
             values: BTreeMap::new(),
         };
-        let lines = args.text(ARGUMENT).unwrap_or_default().lines();
-        let mut lines = (1..).zip(lines.map(str::trim_start));
-        while let Some((number, first)) = lines.next() {
-            if first.is_empty() || first.starts_with(['#', '!']) {
-                continue;
+        let all = java::properties(args.text(ARGUMENT).unwrap_or_default());
+        for property in all.map_err(|reason| properties.error(&reason))? {
+            // A name without a value may be the rest of a password.
+            if !is_name(&property.key) || property.is_bare {
+                return Err(properties.error(&format!(
+                    "line {} must be name=value, with a property of the Java producer. To continue a line, end it with a backslash",
+                    property.line
+                )));
             }
-            let mut line = first.to_owned();
-            while (line.len() - line.trim_end_matches('\\').len()) % 2 == 1 {
-                line.pop();
-                line += lines.next().map_or("", |(_, next)| next);
-            }
-            let (name, value) = property(&line).ok_or_else(|| {
-                properties.error(&format!(
-                    "line {number} must be name=value, with a property of the Java producer. To continue a line, end it with a backslash"
-                ))
-            })?;
-            properties.values.insert(name.to_owned(), value);
+            properties.values.insert(property.key, property.value);
         }
         Ok(properties)
     }
@@ -128,34 +122,7 @@ impl<'a> Properties<'a> {
     }
 }
 
-fn property(line: &str) -> Option<(&str, String)> {
-    let (name, rest) = line.split_at(line.find(['=', ':', ' ', '\t'])?);
-    let rest = rest.trim_start();
-    let value = rest.strip_prefix(['=', ':']).unwrap_or(rest).trim_start();
+fn is_name(name: &str) -> bool {
     let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '.';
-    let is_name = name.chars().all(is_plain) && (name.contains('.') || TUNING.contains(&name));
-    Some((name, unescape(value)?)).filter(|_| is_name)
-}
-
-/// Replaces the escape sequences of a Java string; `None` if one is incomplete.
-pub(super) fn unescape(text: &str) -> Option<String> {
-    let (mut units, mut chars) = (Vec::new(), text.chars());
-    while let Some(mut c) = chars.next() {
-        if c == '\\' {
-            c = match chars.next()? {
-                'u' => {
-                    let digits = String::from_iter(chars.by_ref().take(4));
-                    units.push(u16::from_str_radix(&digits, 16).ok()?);
-                    continue;
-                }
-                'f' => '\x0c',
-                'n' => '\n',
-                'r' => '\r',
-                't' => '\t',
-                other => other,
-            };
-        }
-        units.extend_from_slice(c.encode_utf16(&mut [0; 2]));
-    }
-    String::from_utf16(&units).ok()
+    name.chars().all(is_plain) && (name.contains('.') || TUNING.contains(&name))
 }

@@ -340,17 +340,14 @@ fn hosts(given: &Parameters) -> Result<Vec<(String, u16)>, String> {
 
 pub(super) fn decode(text: &str) -> Result<String, String> {
     let invalid = || "it has an invalid escape; write % as %25".to_owned();
-    let mut parts = text.split('%');
-    let mut bytes = Vec::from(parts.next().unwrap_or_default());
-    for part in parts {
-        let (digits, rest) = part.split_at_checked(2).ok_or_else(invalid)?;
-        match u8::from_str_radix(digits, 16) {
-            Ok(byte @ 1..) if !digits.starts_with('+') => bytes.push(byte),
-            _ => return Err(invalid()),
-        }
-        bytes.extend(rest.as_bytes());
+    let decoded = percent_encoding::percent_decode_str(text).decode_utf8();
+    let decoded = decoded.map_err(|_| invalid())?;
+    // The library keeps an invalid escape, where libpq refuses it. A valid one is two bytes longer.
+    let is_valid = decoded.len() + 2 * text.matches('%').count() == text.len();
+    match is_valid && !decoded.contains('\0') {
+        true => Ok(decoded.into_owned()),
+        false => Err(invalid()),
     }
-    String::from_utf8(bytes).map_err(|_| invalid())
 }
 
 #[cfg(test)]

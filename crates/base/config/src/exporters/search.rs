@@ -141,17 +141,18 @@ impl SearchConfig {
 }
 
 fn url(text: &str) -> Option<String> {
-    let text = text.trim();
-    let (scheme, rest) = text.split_once("://").unwrap_or(("http", text));
-    let rest = rest.trim_end_matches('/');
-    let is_valid = matches!(scheme, "http" | "https")
-        && rest.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '[')
-        && rest
-            .chars()
-            .all(|c| c.is_ascii_alphanumeric() || "-._~:/[]%".contains(c));
-    let port = rest.split('/').next()?.rsplit(']').next()?.split_once(':');
-    (is_valid && port.is_none_or(|(_, port)| port.parse::<u16>().is_ok()))
-        .then(|| format!("{scheme}://{rest}"))
+    let text = text.trim().trim_end_matches('/');
+    let text = match text.contains("://") {
+        true => text.to_owned(),
+        false => format!("http://{text}"),
+    };
+    // Requests are made of the text itself, which must therefore be a valid URI too.
+    let (url, uri) = (
+        url::Url::parse(&text).ok()?,
+        text.parse::<http::Uri>().ok()?,
+    );
+    let is_base = url.query().or(url.fragment()).is_none() && !text.contains('@');
+    (matches!(uri.scheme_str()?, "http" | "https") && is_base).then_some(text)
 }
 
 /// What [`name`] accepts.

@@ -215,33 +215,34 @@ fn url(
     protocol: OtlpProtocol,
     is_insecure: bool,
 ) -> Result<String, ConfigError> {
-    let (scheme, rest) = match (endpoint.value.split_once("://"), protocol) {
-        (Some((scheme @ ("http" | "https"), rest)), _) => (scheme, rest),
-        (None, OtlpProtocol::Grpc) if is_insecure => ("http", endpoint.value),
-        (None, OtlpProtocol::Grpc) => ("https", endpoint.value),
-        _ => return Err(endpoint.wrong_secret("a URL that begins with http:// or https://")),
+    let text = match protocol {
+        OtlpProtocol::Grpc if !endpoint.value.contains("://") => {
+            let scheme = if is_insecure { "http" } else { "https" };
+            format!("{scheme}://{}", endpoint.value)
+        }
+        _ => endpoint.value.to_owned(),
     };
-    let (rest, query) = rest.split_at(rest.find('?').unwrap_or(rest.len()));
-    let (server, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    let port = server.rsplit_once(':').filter(|_| !server.ends_with(']'));
-    if server.is_empty()
-        || server.contains('@')
-        || port.is_some_and(|(host, port)| host.is_empty() || port.parse::<u16>().is_err())
-    {
+    if !text.starts_with("http://") && !text.starts_with("https://") {
+        return Err(endpoint.wrong_secret("a URL that begins with http:// or https://"));
+    }
+    let url = url::Url::parse(&text).ok();
+    let Some(mut url) = url.filter(|url| !url.authority().contains('@')) else {
         return Err(endpoint.wrong_secret(&format!(
             "a URL with a host and a valid port, and without credentials, which belong in {OTLP}HEADERS"
         )));
-    }
+    };
+    let path = url.path();
     let base = path.trim_end_matches('/');
     let path = match protocol {
-        OtlpProtocol::Grpc if base.is_empty() && query.is_empty() => {
+        OtlpProtocol::Grpc if base.is_empty() && url.query().is_none() => {
             "/opentelemetry.proto.collector.trace.v1.TraceService/Export".to_owned()
         }
         OtlpProtocol::Grpc => return Err(endpoint.wrong_secret("a URL without a path for grpc")),
         OtlpProtocol::HttpProtobuf if endpoint.name.contains("_TRACES_") => path.to_owned(),
         OtlpProtocol::HttpProtobuf => format!("{base}/v1/traces"),
     };
-    Ok(format!("{scheme}://{server}{path}{query}"))
+    url.set_path(&path);
+    Ok(url.into())
 }
 
 fn headers(variable: Variable) -> Result<Vec<(String, Secret)>, ConfigError> {

@@ -3,9 +3,9 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use crate::ConfigError;
 use crate::documents::{Document, Format, documents};
 use crate::limits::{CONFIG_BYTES_MAX, TREE_ENTRIES_MAX};
-use crate::{ConfigError, encoding};
 
 /// In ascending precedence.
 const EXTENSIONS: [&str; 4] = ["yaml", "yml", "xml", "properties"];
@@ -263,7 +263,8 @@ pub(super) fn text_of(path: &Path) -> Result<String, ConfigError> {
             format!("it is larger than {CONFIG_BYTES_MAX} bytes; split it"),
         ));
     }
-    encoding::decode(&bytes).map_err(|reason| unreadable(path, reason))
+    let text = skep_text::decode(&bytes).map_err(|error| unreadable(path, error))?;
+    Ok(text.into_owned())
 }
 
 fn unreadable(path: &Path, reason: impl std::fmt::Display) -> ConfigError {

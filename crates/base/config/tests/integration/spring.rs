@@ -228,7 +228,7 @@ fn unknown_settings_from_any_source_are_reported() {
 }
 
 #[test]
-fn files_are_found_in_all_encodings_and_with_their_profiles() {
+fn files_are_found_decoded_and_with_their_profiles() {
     let folder = std::env::temp_dir().join(format!("skep-config-{}", std::process::id()));
     fs::create_dir_all(&folder).unwrap();
     let path = folder.join("application.yaml");
@@ -244,6 +244,15 @@ fn files_are_found_in_all_encodings_and_with_their_profiles() {
     assert_eq!(name(&read(&[])), "other");
     fs::remove_file(folder.join("application.yml")).unwrap();
     fs::write(&path, b"zeebe.broker.cluster.clusterName: M\xfcller").unwrap();
+    let error = Source::read(&path, false, owned(&[]))
+        .err()
+        .unwrap()
+        .to_string();
+    assert!(
+        error.contains("application.yaml") && error.contains("line 1 is not valid UTF-8"),
+        "{error}"
+    );
+    fs::write(&path, "\u{feff}zeebe.broker.cluster.clusterName: Müller").unwrap();
     assert_eq!(name(&read(&[])), "Müller");
     let of_profile = "zeebe.broker.cluster.clusterName: prod";
     fs::write(folder.join("application-prod.yaml"), of_profile).unwrap();

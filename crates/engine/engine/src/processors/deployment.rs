@@ -91,7 +91,7 @@ fn in_plain_utf8(deployment: &values::Deployment) -> Cow<'_, values::Deployment>
         if !resources::is_read(&deployment.resources[index]) {
             continue;
         }
-        if let Some(text) = skep_bpmn::in_plain_utf8(&deployment.resources[index].resource) {
+        if let Ok(Some(text)) = skep_bpmn::in_plain_utf8(&deployment.resources[index].resource) {
             deployment.to_mut().resources[index].resource = text;
         }
     }

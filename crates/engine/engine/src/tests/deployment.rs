@@ -251,7 +251,16 @@ fn files_that_are_no_models_are_refused_with_the_cause() {
         value.resources[0].resource = b"{\"id\":\"f\",\"text\":\"Gr\xfcnde\"}".to_vec();
     }
     let reason = world.client(1, command).unwrap_err().reason;
-    assert!(reason.contains("save it as UTF-8"), "{reason}");
+    assert!(
+        reason.contains("'a.form': line 1 is not valid UTF-8; save it as UTF-8"),
+        "{reason}"
+    );
+    let converted = format!(
+        "<?xml version=\"1.0\" encoding=\"ISO-8859-1\"?>{}",
+        bpmn(&process("grün"))
+    );
+    let reason = refused(&mut world, &[("a.bpmn", &converted)]).reason;
+    assert!(reason.contains("declare encoding=\"UTF-8\""), "{reason}");
 }
 
 #[test]

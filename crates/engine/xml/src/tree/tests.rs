@@ -144,7 +144,7 @@ fn parse_error_has_its_line_and_column() {
 
 #[test]
 fn bytes_must_be_utf8_and_not_too_many() {
-    assert_eq!(text(b"<a>\xff"), Err(XmlError::NotUtf8(3)));
+    assert!(matches!(text(b"<a>\xff"), Err(XmlError::Encoding(_))));
     assert!(text(&vec![b' '; XML_BYTES_MAX]).is_ok());
     assert_eq!(
         text(&vec![b' '; XML_BYTES_MAX + 1]),

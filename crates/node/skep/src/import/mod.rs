@@ -115,8 +115,8 @@ fn status(path: &Path) -> Result<(PathBuf, String), Failure> {
     std::fs::File::open(path)
         .and_then(|file| file.take(STATUS_BYTES_MAX).read_to_end(&mut bytes))
         .map_err(|error| wrong(error.to_string()))?;
-    let text = text::decode(&bytes).ok_or_else(|| wrong("save it as UTF-8".to_owned()))?;
-    Ok((path.to_owned(), text))
+    let text = skep_text::decode(&bytes).map_err(|error| wrong(error.to_string()))?;
+    Ok((path.to_owned(), text.into_owned()))
 }
 
 /// Why nothing is written.

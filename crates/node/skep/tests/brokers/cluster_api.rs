@@ -45,6 +45,18 @@ fn exporting_and_rebalancing_reach_all_brokers() {
     );
     assert_eq!(exporting["status"], "EXPORTING");
     call(port, "POST /v2/exporting/pause?soft=yes", "", 400);
+    for (query, status, exporting) in [
+        ("soft=ture", 400, "EXPORTING"),
+        ("Soft=true", 400, "EXPORTING"),
+        ("soft=True", 204, "SOFT_PAUSED"),
+    ] {
+        let path = format!("/actuator/exporting/pause?{query}");
+        assert_eq!(cluster.places[1].ask("POST", &path, "").0, status);
+        assert_eq!(
+            call(port, "GET /v2/exporting", "", 200)["status"],
+            exporting
+        );
+    }
     call(
         port,
         "POST /cluster/v2/rebalance",

@@ -197,6 +197,8 @@ impl File {
             .map(|text| &text[..])
             .or(of_header)
             .unwrap_or(b"null");
+        let replaced = skep_text::replace_unpaired_surrogates(text);
+        let text = replaced.as_deref().unwrap_or(text);
         let sent: Option<DocumentMetadata> = serde_json::from_slice(text).map_err(|error| {
             Problem::invalid_argument(format!("The metadata cannot be read: {error}"))
         })?;

@@ -293,7 +293,7 @@ POST /brokers [0,1,1]
 POST /brokers [0,null]
 POST /brokers ["zone-a_0"]
 POST /brokers?replicationFactor= [0]
-POST /brokers?replicationFactor=1&replicationFactor=1 [0]
+POST /brokers?replicationFactor=1&replicationFactor=2 [0]
 POST /brokers?replicationFactor=1&force=true [0]
 POST /brokers/64
 POST /brokers/2 {"dryRun":true}

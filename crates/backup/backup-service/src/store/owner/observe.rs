@@ -21,7 +21,7 @@ use skep_protocol::quorum;
 use skep_system::clock::now_ms;
 use tokio::time::Instant;
 
-use super::{OwnedStore, hexadecimal, is_pod, line};
+use super::{OwnedStore, is_pod, line};
 use crate::store::activation::timeline_name;
 use crate::store::peers::RESTORED;
 use crate::store::succession::{Succession, succession};
@@ -66,7 +66,7 @@ pub(super) struct Observation {
 /// The key of a log that branches from another during a session. All members derive the same one.
 pub(super) fn branch_key(log: &str, session: &WriterSession) -> String {
     let hash = ChunkHash::of(format!("{log}/{}", session.id).as_bytes());
-    hexadecimal(&hash.as_bytes()[..16])
+    data_encoding::HEXLOWER.encode(&hash.as_bytes()[..16])
 }
 
 /// The logs that have one of these keys, or were begun with one of these tokens.

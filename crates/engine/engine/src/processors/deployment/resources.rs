@@ -169,6 +169,11 @@ fn read(
     environment: &Environment,
 ) -> std::result::Result<Content, String> {
     let name = quote(&resource.resource_name);
+    if is_read(resource) {
+        // Only a resource that could not be converted is not plain UTF-8 by now.
+        skep_bpmn::in_plain_utf8(&resource.resource)
+            .map_err(|error| format!("'{name}': {error}"))?;
+    }
     match &*extension(&resource.resource_name) {
         "dmn" => read_decisions(resource),
         "form" => FormHead::parse(&resource.resource)

@@ -46,7 +46,7 @@ impl Kind {
             let found = kinds.iter().find(|(_, part)| namespace.contains(part));
             return found.map(|(kind, _)| *kind);
         }
-        let form: serde_json::Value = serde_json::from_str(&text::decode(bytes)?).ok()?;
+        let form: serde_json::Value = serde_json::from_str(&skep_text::decode(bytes).ok()?).ok()?;
         form.get("components")?.is_array().then_some(Kind::Form)
     }
 }

@@ -145,7 +145,7 @@ fn variables(output: &[u8]) -> Result<String, &'static str> {
     if output.len() > OUTPUT_BYTES_MAX {
         return Err("exceeds 4 MiB");
     }
-    let json = text::decode(output).ok_or("is not UTF-8")?;
+    let json = skep_text::decode(output).map_err(|_| "is not UTF-8")?;
     match serde_json::from_str::<&RawValue>(&json) {
         Ok(value) if value.get().starts_with('{') => Ok(value.get().to_owned()),
         _ if json.trim().is_empty() => Ok("{}".to_owned()),

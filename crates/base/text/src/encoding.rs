@@ -1,0 +1,166 @@
+//! Decodes files.
+//!
+//! **Invariant**: a file is read in the encoding that it states, or else as UTF-8. No encoding is
+//! guessed, because short texts fool any detector, and no character is replaced.
+
+use std::borrow::Cow;
+
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+
+/// Why a file is not text. The message follows the name of the file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum DecodeError {
+    /// It has bytes that its encoding does not have.
+    #[error("line {line} is not valid {encoding}; save it as UTF-8")]
+    Invalid {
+        /// The first such line.
+        line: usize,
+        /// The name of the encoding.
+        encoding: &'static str,
+    },
+    /// It has a zero character, which no text format allows.
+    #[error(
+        "line {line} has a zero byte, as UTF-16 without a byte order mark and UTF-32 do; save it as UTF-8"
+    )]
+    ZeroByte {
+        /// The first such line.
+        line: usize,
+    },
+    /// An editor may have converted the file, and left its declaration.
+    #[error(
+        "line {line} is valid both in UTF-8 and in the encoding that line 1 declares, with different letters; save it as UTF-8, and declare encoding=\"UTF-8\""
+    )]
+    Ambiguous {
+        /// The first line that is not ASCII.
+        line: usize,
+    },
+}
+
+/// The text of a file in UTF-8, or in UTF-16 with a byte order mark.
+pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, DecodeError> {
+    let (encoding, mark) = Encoding::for_bom(bytes).unwrap_or((UTF_8, 0));
+    decode_as(encoding, &bytes[mark..])
+}
+
+/// Like [`decode`], but an XML declaration may name another encoding.
+pub fn decode_xml(bytes: &[u8]) -> Result<Cow<'_, str>, DecodeError> {
+    let declared = match bytes {
+        // A declaration in UTF-16 (XML 1.0, appendix F).
+        [b'<', 0, b'?', 0, ..] => return decode_as(UTF_16LE, bytes),
+        [0, b'<', 0, b'?', ..] => return decode_as(UTF_16BE, bytes),
+        _ => xmldecl::parse(bytes).filter(|declared| *declared != UTF_8),
+    };
+    let Some(declared) = declared else {
+        return decode(bytes);
+    };
+    match bytes.iter().position(|byte| !byte.is_ascii()) {
+        Some(at) if str::from_utf8(bytes).is_ok() => Err(DecodeError::Ambiguous {
+            line: last_line(&bytes[..at]),
+        }),
+        _ => decode_as(declared, bytes),
+    }
+}
+
+fn decode_as<'a>(
+    encoding: &'static Encoding,
+    bytes: &'a [u8],
+) -> Result<Cow<'a, str>, DecodeError> {
+    let Some(text) = encoding.decode_without_bom_handling_and_without_replacement(bytes) else {
+        let (replaced, _) = encoding.decode_without_bom_handling(bytes);
+        let valid = replaced.split(char::REPLACEMENT_CHARACTER).next();
+        return Err(DecodeError::Invalid {
+            line: last_line(valid.unwrap_or_default().as_bytes()),
+            encoding: encoding.name(),
+        });
+    };
+    match text.split_once('\0') {
+        Some((before, _)) => Err(DecodeError::ZeroByte {
+            line: last_line(before.as_bytes()),
+        }),
+        None => Ok(text),
+    }
+}
+
+fn last_line(text: &[u8]) -> usize {
+    memchr::memchr_iter(b'\n', text).count() + 1
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used, reason = "a test may panic")]
+
+    use super::*;
+
+    fn utf_16(text: &str, to_bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+        text.encode_utf16().flat_map(to_bytes).collect()
+    }
+
+    fn declaring(encoding: &str, name: &str) -> String {
+        format!("<?xml version=\"1.0\" encoding=\"{encoding}\"?>\n<a name=\"{name}\"/>")
+    }
+
+    #[test]
+    fn a_byte_order_mark_selects_the_encoding() {
+        let marked = "\u{feff}a: Müller";
+        for bytes in [
+            "a: Müller".as_bytes().to_vec(),
+            marked.as_bytes().to_vec(),
+            utf_16(marked, u16::to_le_bytes),
+            utf_16(marked, u16::to_be_bytes),
+        ] {
+            assert_eq!(decode(&bytes).unwrap(), "a: Müller");
+            assert_eq!(decode_xml(&bytes).unwrap(), "a: Müller");
+        }
+    }
+
+    #[test]
+    fn other_files_are_refused_with_their_line() {
+        let invalid = |line, encoding| DecodeError::Invalid { line, encoding };
+        for (bytes, error) in [
+            (&b"a: 1\r\nb: M\xfcller"[..], invalid(2, "UTF-8")),
+            (b"\xff\xfea\0\n\0b", invalid(2, "UTF-16LE")),
+            (b"a\0:\0", DecodeError::ZeroByte { line: 1 }),
+            (b"\xff\xfe\0\0a\0\0\0", DecodeError::ZeroByte { line: 1 }),
+        ] {
+            assert_eq!(decode(bytes), Err(error));
+        }
+    }
+
+    #[test]
+    fn xml_is_read_as_declared() {
+        for (label, name) in [
+            ("ISO-8859-1", "Größe"),
+            ("windows-1252", "€–"),
+            ("windows-1250", "Łódź"),
+            ("KOI8-R", "Заявка"),
+            ("Shift_JIS", "注文書"),
+            ("GBK", "订单"),
+            ("EUC-KR", "주문"),
+            ("ISO-2022-JP", "注文書"),
+        ] {
+            let text = declaring(label, name);
+            let (bytes, ..) = Encoding::for_label(label.as_bytes()).unwrap().encode(&text);
+            assert_eq!(decode_xml(&bytes).unwrap(), text);
+            let converted = decode_xml(text.as_bytes());
+            assert_eq!(converted, Err(DecodeError::Ambiguous { line: 2 }));
+        }
+        let text = declaring("UTF-16", "Größe");
+        for bytes in [
+            utf_16(&text, u16::to_le_bytes),
+            utf_16(&text, u16::to_be_bytes),
+            // As .NET writes it. A declaration that is readable as ASCII is not UTF-16.
+            text.as_bytes().to_vec(),
+        ] {
+            assert_eq!(decode_xml(&bytes).unwrap(), text);
+        }
+    }
+
+    #[test]
+    fn an_unknown_declaration_admits_only_utf_8() {
+        let text = declaring("cp850", "Größe");
+        assert_eq!(decode_xml(text.as_bytes()).unwrap(), text);
+        let bytes = Vec::from_iter(text.chars().map(|letter| letter as u8));
+        let error = decode_xml(&bytes).unwrap_err().to_string();
+        assert_eq!(error, "line 2 is not valid UTF-8; save it as UTF-8");
+    }
+}
