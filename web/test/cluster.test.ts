@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { onThisCluster } from "../src/command.ts";
-import type { Recovery } from "../src/views/backups/data.ts";
 import {
   type Broker,
   type Condition,
@@ -10,7 +9,7 @@ import {
   type Replica,
   troubles,
 } from "../src/views/cluster/health.ts";
-import { type Facts, verdictOf } from "../src/views/cluster/verdict.ts";
+import type { ClusterState } from "../src/views/cluster/state.ts";
 import { losses } from "../src/views/exporters.tsx";
 
 const replica: Replica = {
@@ -106,26 +105,14 @@ test("gaps and rejected records of an exporter are problems", () => {
   ]);
 });
 
-const SEVERITIES: Record<string, Condition["severity"]> = {
-  JOBS_WAITING: "notice",
-  BACKUPS_STOPPED: "critical",
-  DISK_FULL: "critical",
-  ISOLATED: "critical",
-  NO_LEADER: "critical",
-};
-
-function condition(code: string, cause = "cause"): Condition {
-  const remedy = code === "FORK" ? "Run 'skep backup choose', which compares" : "Remedy.";
-  return { code, severity: SEVERITIES[code] ?? "warning", cause, remedy };
+function condition(code: string, cause: string): Condition {
+  return { code, severity: "warning", cause, remedy: "Remedy." };
 }
 
 /** Three brokers with one partition. `changes` are those of each broker. */
-function three(...changes: Partial<Broker>[]): Facts & { brokers: Broker[] } {
+function three(...changes: Partial<Broker>[]): { brokers: Broker[]; state: ClusterState } {
   const voters = [0, 1, 2];
   return {
-    isPrimary: true,
-    isLed: true,
-    replicationFactor: 3,
     brokers: voters.map((nodeId) => ({ ...broker, nodeId, ...changes[nodeId] })),
     state: {
       replicationFactor: 3,
@@ -134,17 +121,14 @@ function three(...changes: Partial<Broker>[]): Facts & { brokers: Broker[] } {
       pendingChange: null,
       lastChange: null,
     },
-    recovery: undefined,
   };
 }
 
 test("a broker that is down is told once, by the verdict", () => {
   const conditions = [condition("BROKER_UNREACHABLE", "Broker 2 cannot be reached")];
   const facts = three({ conditions }, { conditions }, { isConnected: false, partitions: [] });
-  const { serves, canLoseBroker, advice } = verdictOf(facts, 0);
-  assert.deepEqual([serves, canLoseBroker], [true, false]);
-  assert.equal(advice?.cause, "Broker 2 cannot be reached. Remedy.");
-  assert.deepEqual(troubles(facts.brokers, facts.state, advice?.cause), []);
+  const told = "Broker 2 cannot be reached. Remedy.";
+  assert.deepEqual(troubles(facts.brokers, facts.state, told), []);
   assert.deepEqual(troubles(facts.brokers, facts.state), ["Broker 2 cannot be reached."]);
 });
 
@@ -153,52 +137,6 @@ test("a condition with several brokers repeats none of them", () => {
   const conditions = [condition("BROKER_UNREACHABLE", absences.join(". "))];
   const { brokers } = three({ conditions }, { isConnected: false }, { isConnected: false });
   assert.equal(troubles(brokers).join(" "), `${absences.join(". ")}.`);
-});
-
-test("the verdict says whether the cluster serves and can lose a broker", () => {
-  const catchingUp = { partitions: [{ ...replica, health: "unhealthy" as const }] };
-  const cases: [Facts, boolean, boolean | undefined, string?][] = [
-    [three(), true, true],
-    [{ ...three(), replicationFactor: 1 }, true, false],
-    [{ ...three(), brokers: undefined }, true, undefined],
-    [three({}, catchingUp), true, false, "A replica is missing or catching up"],
-    [three({ conditions: [condition("DISK_FULL")] }), false, false, "cause. Remedy."],
-    [{ ...three(), isLed: false }, false, false, "A partition has no leader"],
-    [{ ...three(), isPrimary: false }, false, undefined, "This site is not the primary"],
-  ];
-  for (const [facts, serves, canLoseBroker, cause] of cases) {
-    const found = verdictOf(facts, 0);
-    assert.deepEqual(
-      [found.serves, found.canLoseBroker, found.advice?.cause],
-      [serves, canLoseBroker, cause],
-    );
-  }
-});
-
-test("the command is that of the root cause", () => {
-  const quorum = condition("MEMBERSHIP", "It has lost its quorum: run 'skep cluster recover'");
-  const cases: [(string | Condition)[], string | undefined][] = [
-    [["JOBS_WAITING"], undefined],
-    [["BACKUP", "FORK"], "skep backup choose"],
-    [["BACKUPS_STOPPED", "FORK"], "skep backup check-store"],
-    [["BACKUPS_STOPPED", "ISOLATED"], "skep backup choose --dry-run"],
-    [["BACKUPS_STOPPED", "NO_LEADER", quorum], "skep cluster recover"],
-  ];
-  for (const [given, command] of cases) {
-    const conditions = given.map((one) => (typeof one === "string" ? condition(one) : one));
-    assert.equal(verdictOf(three({ conditions }), 0).advice?.command, command);
-  }
-});
-
-test("only a complete archive costs nothing", () => {
-  const cost = (recovery: Partial<Recovery> | "no store") =>
-    verdictOf({ ...three(), recovery: recovery as Recovery }, 61_000).totalLossCost;
-  assert.equal(cost({ restorePointMs: 1000, millisecondsBehind: 0 }), "nothing");
-  assert.equal(cost({ restorePointMs: 1000 }), "the last 1 min of work");
-  assert.equal(cost({ millisecondsBehind: 4200 }), "at least the last 5.0 s of work");
-  assert.equal(cost({ needsBackup: true }), "everything (this timeline has no backup)");
-  assert.equal(cost("no store"), "everything (no backup store)");
-  assert.equal(cost({}), "an unknown amount");
 });
 
 test("a command names the cluster of the page", () => {

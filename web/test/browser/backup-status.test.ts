@@ -47,6 +47,8 @@ async function script(page: Page, status: Partial<Recovery>, isDamaged = false):
       examinedSinceMs: takenMs,
     },
   };
+  const verdict = { serves: true, canLoseBroker: false, totalLossCost: "nothing" };
+  await page.route("**/v2/verdict", (route) => route.fulfill({ json: verdict }));
   for (const [name, json] of Object.entries(answers)) {
     await page.route(`**/v2/backups/${name}*`, (route) => route.fulfill({ json }));
   }

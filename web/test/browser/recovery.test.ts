@@ -30,6 +30,11 @@ test("a restore is previewed, an instance restored, and a problem named", async 
 
     const json = { restorable: false, problem: "The backup store cannot be read" };
     await page.route("**/v2/backups/recovery", (route) => route.fulfill({ json }));
+    const verdict = { serves: true, canLoseBroker: false, totalLossCost: "an unknown amount" };
+    const advice = { cause: json.problem, command: "skep backup check-store" };
+    await page.route("**/v2/verdict", (route) =>
+      route.fulfill({ json: { ...verdict, ...advice } }),
+    );
     for (const path of ["/", "/cluster"]) {
       await page.goto(path);
       await page.getByText(json.problem).waitFor();

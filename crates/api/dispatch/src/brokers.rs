@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use skep_admin::introduction::{ApiKind, Introduction};
+use skep_admin::verdict::Facts;
 use skep_protocol::node_message::{JobWait, JobsFound, SiteRole};
 use skep_protocol::preview::Preview;
 use skep_protocol::{
@@ -54,6 +55,24 @@ pub trait Brokers: Send + Sync + 'static {
     /// What is wrong in the cluster, the worst first, each with the node that reports it.
     fn conditions(&self) -> Vec<(NodeId, skep_admin::conditions::Condition)> {
         Vec::new()
+    }
+
+    /// What any client may know for a verdict: the leaders, and the summaries of the conditions.
+    fn verdict_facts(&self) -> Facts {
+        let topology = self.topology();
+        let leader = |id| match topology.leader(PartitionId(id))? {
+            Leader::Known(node) => Some(node.0),
+            Leader::Unknown | Leader::Inactive => None,
+        };
+        let conditions = self.conditions().into_iter();
+        Facts {
+            is_primary: topology.site() == SiteRole::Primary,
+            leaders: (1..=topology.partition_count()).map(leader).collect(),
+            cluster_size: topology.cluster_size(),
+            replication_factor: topology.replication_factor(),
+            conditions: conditions.map(|(node, it)| (node.0, it)).collect(),
+            ..Facts::default()
+        }
     }
 
     /// The id in the cluster record, if this node has it.

@@ -370,6 +370,13 @@ pub(crate) const ROUTES: &[Route] = &[
         methods: || get(members::status),
     },
     Route {
+        path: "/actuator/cluster/verdict",
+        rule: Rule::System,
+        endpoint: Some(Endpoint::Cluster),
+        forwarded_by: ForwardedBy::Gateways,
+        methods: || get(members::verdict),
+    },
+    Route {
         path: "/actuator/cluster/recover",
         rule: Rule::Standby,
         endpoint: Some(Endpoint::Cluster),

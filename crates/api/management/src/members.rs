@@ -36,6 +36,15 @@ pub async fn status(State(admin): State<Arc<dyn Admin>>) -> Response {
     ok(admin.call(GetClusterStatus {}).await)
 }
 
+/// `GET /actuator/cluster/verdict`.
+pub async fn verdict(State(admin): State<Arc<dyn Admin>>) -> Response {
+    // `skep status` has just asked for the recovery status, and prints both.
+    let request = skep_admin::GetVerdict {
+        recovery_age_ms_max: 1_000,
+    };
+    ok(admin.call(request).await)
+}
+
 /// `POST /actuator/cluster/recover`.
 pub async fn recover(
     State(admin): State<Arc<dyn Admin>>,

@@ -112,6 +112,8 @@ answers! {
         severity: &'static str,
         cause: String,
         remedy: String,
+        /// The command to begin with.
+        command: Option<String>,
     }
 
     /// How a replica is.
@@ -225,13 +227,10 @@ pub async fn exporting(asked: Asked, (): ()) -> Result<Json<ExportingStatus>, Pr
 
 /// Pauses exporting on all brokers.
 pub async fn pause_exporting(asked: Asked, (): ()) -> Result<(), Problem> {
-    let change = match asked.query("soft").as_deref() {
-        None | Some("false") => ExportingChange::Pause,
-        Some("true") => ExportingChange::SoftPause,
-        Some(other) => {
-            let detail = format!("The value for soft is '{other}' but must be 'true' or 'false'.");
-            return Err(Problem::invalid_argument(detail));
-        }
+    asked.query.require_known(&["soft", "physicalTenantId"])?;
+    let change = match asked.query.flag("soft")? {
+        true => ExportingChange::SoftPause,
+        false => ExportingChange::Pause,
     };
     change_exporting(&asked, change).await
 }
@@ -336,6 +335,7 @@ fn numbers(broker: &BrokerInfo, told: Told, committed: &BTreeMap<u32, i64>) -> B
             severity: it.severity.name(),
             cause: it.cause,
             remedy: it.remedy,
+            command: it.command,
         })),
         ..known
     }

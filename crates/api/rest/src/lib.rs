@@ -41,6 +41,7 @@ mod standby;
 mod strict;
 mod timers;
 mod usage;
+mod verdict;
 mod whole_cluster;
 
 use skep_gateway::RestApi;

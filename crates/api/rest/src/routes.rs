@@ -138,6 +138,7 @@ fn operations() -> Vec<Route> {
         Route::new(GET, "/topology", Diagnostic, "Brokers, partitions and their leaders", cluster::topology).old(),
         Route::new(GET, "/status", Open, "Whether a partition can take commands", cluster::status),
         Route::new(GET, "/standby", Diagnostic, "The role of this site, and a standby's lag", standby::status),
+        Route::new(GET, "/verdict", Diagnostic, "Whether the cluster serves, can lose a broker, and is backed up", crate::verdict::get),
         Route::new(GET, "/license", Open, "The licence, in the form that clients expect", cluster::license),
         Route::new(GET, "/system/configuration", Diagnostic, "Settings that clients may need", cluster::configuration),
         Route::new(GET, "/openapi.json", Open, "This API's description (OpenAPI 3.1)", openapi::describe),

@@ -105,15 +105,20 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
             "Another cluster has taken the backup store over (timeline {}), so new work is not backed up. To take it back, run 'skep backup choose'",
             other.number
         ));
+        status.command = Some("skep backup choose".to_owned());
         return status;
     }
     let unusable = planner
         .latest_backup()
         .filter(|id| is_own && planner.is_unusable(*id));
     status.needs_backup = unusable.is_some() || coverage.is_none();
-    status.problem = unusable
-        .map(|id| format!("The latest backup, {id}, is damaged. Take a new one, or run 'skep backup verify {id} --repair'"))
-        .or_else(|| failed_backup(recorded));
+    let damaged = unusable.map(|id| {
+        let command = format!("skep backup verify {id} --repair");
+        let problem =
+            format!("The latest backup, {id}, is damaged. Take a new one, or run '{command}'");
+        (problem, command)
+    });
+    (status.problem, status.command) = damaged.or_else(|| failed_backup(recorded)).unzip();
     let Some(archives) = &present.archives else {
         // The archive may remain from before the continuous backup was disabled.
         if let Some(gap) = coverage
@@ -156,7 +161,7 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
             ));
         }
         if let Some(problem) = stalled(archives) {
-            (status.restorable, status.problem) = (false, Some(problem));
+            (status.restorable, status.problem, status.command) = (false, Some(problem), None);
         }
     }
     status
@@ -218,13 +223,14 @@ fn lacks_index(recorded: &Recorded, coverage: &Coverage) -> bool {
     base.is_some_and(|it| it.details.iter().any(|one| one.index_bytes.is_none()))
 }
 
-fn failed_backup(recorded: &Recorded) -> Option<String> {
+/// The problem of a last backup that has failed, and its command.
+fn failed_backup(recorded: &Recorded) -> Option<(String, String)> {
     let last = recorded
         .backups
         .last()
         .filter(|last| last.state == BackupState::Failed)?;
     let id = last.backup_id;
-    Some(format!(
-        "The last backup, {id}, has failed. 'skep backup show {id}' gives the reason"
-    ))
+    let command = format!("skep backup show {id}");
+    let problem = format!("The last backup, {id}, has failed. '{command}' gives the reason");
+    Some((problem, command))
 }

@@ -37,10 +37,29 @@ pub struct Condition {
     pub cause: String,
     /// What to do.
     pub remedy: String,
+    /// The command to begin with, if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub command: Option<String>,
+}
+
+impl Condition {
+    /// Whether it is of this kind.
+    pub fn is(&self, kind: Kind) -> bool {
+        self.code == kind.code()
+    }
+
+    /// The same with a command for its cause, in place of that of its kind.
+    #[must_use]
+    pub fn run(self, command: &str) -> Condition {
+        Condition {
+            command: Some(command.to_owned()),
+            ..self
+        }
+    }
 }
 
 macro_rules! kinds {
-    ($($name:ident, $code:literal, $severity:ident, $remedy:literal;)+) => {
+    ($($name:ident, $code:literal, $severity:ident, $remedy:literal $(, run $command:literal)?;)+) => {
         /// The kinds of conditions.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Kind { $(#[doc = $code] $name,)+ }
@@ -62,6 +81,11 @@ macro_rules! kinds {
             /// What to do.
             pub const fn remedy(self) -> &'static str {
                 match self { $(Kind::$name => $remedy,)+ }
+            }
+
+            /// The command to begin with, unless the cause has its own.
+            pub const fn command(self) -> Option<&'static str> {
+                match self { $($(Kind::$name => Some($command),)?)+ _ => None }
             }
         }
     };
@@ -85,7 +109,8 @@ kinds! {
     ClockUnconfirmed, "CLOCK_UNCONFIRMED", Notice,
         "Check the system clock. If it is right, retention resumes after 24 hours.";
     PartitionTimeAhead, "PARTITION_TIME_AHEAD", Critical,
-        "Check the brokers' clocks, then run 'skep cluster sync-clock'.";
+        "Check the brokers' clocks, then run 'skep cluster sync-clock'.",
+        run "skep cluster sync-clock";
     Overloaded, "OVERLOADED", Warning,
         "Offer less new work, or add CPUs or brokers. Clients should retry with back-off.";
     MemoryExhausted, "MEMORY_EXHAUSTED", Warning,
@@ -119,35 +144,45 @@ kinds! {
     TimersOverdue, "TIMERS_OVERDUE", Warning,
         "They fire in order as fast as the partition works. Spread their due dates, or add CPUs.";
     EndlessLoop, "ENDLESS_LOOP", Notice,
-        "Find them with 'skep incidents', and correct the model or the variables.";
+        "Find them with 'skep incidents', and correct the model or the variables.",
+        run "skep incidents";
     JobsWaiting, "JOBS_WAITING", Notice,
         "Start workers for that type, or check their permissions and tenants.";
     ExporterFailing, "EXPORTER_FAILING", Notice,
-        "Check the sink; 'skep exporters' has the details.";
+        "Check the sink; 'skep exporters' has the details.",
+        run "skep exporters";
     NotBackedUp, "NOT_BACKED_UP", Notice,
         "Configure a backup store, beginning with zeebe.broker.data.backup.store. The continuous backup then starts by itself.";
     Backup, "BACKUP", Warning,
-        "'skep backup timeline' and the broker's /actuator/health have the details.";
+        "'skep backup timeline' and the broker's /actuator/health have the details.",
+        run "skep backup timeline";
     BackupsStopped, "BACKUPS_STOPPED", Critical,
-        "Keep the volumes, which alone have the new work, and remove the cause that the condition BACKUP names.";
+        "Keep the volumes, which alone have the new work, and remove the cause that the condition BACKUP names.",
+        run "skep backup check-store";
     Isolated, "ISOLATED", Critical,
-        "If this cluster is the right one, run 'skep backup choose'. Otherwise stop it.";
+        "If this cluster is the right one, run 'skep backup choose'. Otherwise stop it.",
+        run "skep backup choose --dry-run";
     Fork, "FORK", Warning,
-        "Run 'skep backup choose', which compares the branches first. Until then, a restore asks for one, and retention pauses.";
+        "Run 'skep backup choose', which compares the branches first. Until then, a restore asks for one, and retention pauses.",
+        run "skep backup choose";
     NoConditionalWrites, "NO_CONDITIONAL_WRITES", Notice,
-        "For a standby, use a store with conditional writes; 'skep backup check-store' tests one.";
+        "For a standby, use a store with conditional writes; 'skep backup check-store' tests one.",
+        run "skep backup check-store";
     Membership, "MEMBERSHIP", Warning,
-        "'skep cluster status' and the broker's /actuator/health have the details.";
+        "'skep cluster status' and the broker's /actuator/health have the details.",
+        run "skep cluster status";
     SpareBroker, "SPARE_BROKER", Notice,
         "Add it to the cluster, or stop it.";
     ClusterChanging, "CLUSTER_CHANGING", Notice,
-        "'skep cluster changes' shows its progress.";
+        "'skep cluster changes' shows its progress.",
+        run "skep cluster changes";
     LayoutIgnored, "LAYOUT_IGNORED", Warning,
         "After the first start, these settings do not change the cluster. Run that command, or set them back.";
     LayoutDiffers, "LAYOUT_DIFFERS", Notice,
         "Set the cluster's numbers in the configuration: a broker that has lost its volume and reaches no other uses them, as does a restore of a backup from below feature level 5.";
     Site, "SITE", Warning,
-        "'skep standby status' and the broker's /actuator/health have the details.";
+        "'skep standby status' and the broker's /actuator/health have the details.",
+        run "skep standby status";
     AccessControl, "ACCESS_CONTROL", Warning,
         "Give all nodes the same access checks; the node's /actuator/health has the details.";
 }
@@ -160,6 +195,7 @@ impl Kind {
             severity: self.severity(),
             cause: cause.into(),
             remedy: self.remedy().to_owned(),
+            command: self.command().map(str::to_owned),
         }
     }
 

@@ -31,6 +31,7 @@ mod restores;
 pub mod scaling;
 pub mod standby;
 pub mod standby_steps;
+pub mod verdict;
 mod writers;
 
 pub use backup_id::{BackupId, InvalidBackupId};

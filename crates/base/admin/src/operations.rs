@@ -234,6 +234,8 @@ operations! {
     Read get_cluster_record(GetClusterRecord {}) -> record::RecordStatus;
     /// Gets the brokers with their votes.
     Read get_cluster_status(GetClusterStatus {}) -> members::ClusterStatus;
+    /// Gets the verdict on the cluster. Its recovery status may be as old as the request allows.
+    Read get_verdict(GetVerdict { recovery_age_ms_max: u64 }) -> crate::verdict::Verdict;
     /// Continues partitions whose quorum has lost its data from their best replicas.
     Write recover_cluster(RecoverCluster {
         dry_run: bool,

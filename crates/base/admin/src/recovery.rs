@@ -26,6 +26,9 @@ pub struct RecoveryStatus {
     pub needs_backup: bool,
     /// What is wrong, and what to do.
     pub problem: Option<String>,
+    /// The command for that problem, if it has one of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub command: Option<String>,
     /// Whether new work cannot reach the store. Only the assessing broker knows it.
     #[serde(skip)]
     pub has_stopped: bool,

@@ -6,6 +6,7 @@ pub mod recovery;
 mod report;
 pub mod service;
 pub mod site;
+mod verdict;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -401,6 +402,20 @@ impl BackupNode for ManagedNode {
     }
 }
 
+/// The condition of a cluster that refuses commands until an operator chooses.
+fn isolation(state: State, has_fork: bool) -> Option<Condition> {
+    let cause = "Commands are refused, because the backup store belongs to another cluster";
+    let condition = state
+        .needs_choice()
+        .then(|| Kind::Isolated.because(cause))?;
+    Some(match state {
+        _ if has_fork => condition.run("skep backup choose"),
+        State::Incomplete => condition.run("skep restore cluster"),
+        // Without a branch of its own, it is probably a copy, which must not replace production.
+        _ => condition,
+    })
+}
+
 impl Node for ManagedNode {
     fn health(&self) -> Health {
         let partitions = &self.partitions;
@@ -468,12 +483,9 @@ impl Node for ManagedNode {
             format!("Backup {id} lacks an index, so a restore would lose ended instances")
         });
         [
-            Kind::Membership.each(self.membership.problems()),
+            self.membership.conditions(),
             Kind::Backup.each(ownership.into_iter().chain(store.filter(|_| !is_isolated))),
-            Kind::Isolated.each(is_isolated.then(|| {
-                "Commands are refused, because the backup store belongs to another cluster"
-                    .to_owned()
-            })),
+            Vec::from_iter(state.and_then(|state| isolation(state, has_fork))),
             Kind::Fork
                 .each(has_fork.then(|| "The history in the backup store has forked".to_owned())),
             Kind::BackupsStopped.each(has_stopped.then(|| {

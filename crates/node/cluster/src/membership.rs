@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
+use skep_admin::conditions::{Condition, Kind};
 use skep_admin::members::MemberStatus;
 use skep_admin::{Reply, RequestError};
 use skep_backup_service::store::OwnedStore;
@@ -360,18 +361,18 @@ impl Membership {
     }
 
     /// What needs an operator's attention.
-    pub fn problems(&self) -> Vec<String> {
-        let reports = self.reports();
-        let mut problems = Vec::from_iter(self.losses().iter().map(quorum::describe));
-        problems.extend(
-            self.hold()
-                .or_else(|| self.slow_contacts())
-                .or_else(|| {
-                    self.empty_start_problem()
-                        .filter(|_| !self.report().is_isolated)
-                })
-                .filter(|_| self.is_member()),
-        );
+    pub fn conditions(&self) -> Vec<Condition> {
+        let (reports, losses) = (self.reports(), self.losses());
+        let because = |cause: String| Kind::Membership.because(cause);
+        let lost = |loss| because(quorum::describe(loss)).run("skep cluster recover");
+        let mut conditions = Vec::from_iter(losses.iter().map(lost));
+        let empty = || {
+            let cause = (self.empty_start_problem()).filter(|_| !self.report().is_isolated)?;
+            Some(because(cause).run("skep restore cluster"))
+        };
+        let held = self.hold().or_else(|| self.slow_contacts()).map(because);
+        conditions.extend(held.or_else(empty).filter(|_| self.is_member()));
+        let mut problems = Vec::new();
         for (broker, _) in reports.iter().filter(|(_, it)| it.has_diverged) {
             problems.push(format!("Broker {broker} has acknowledged work that the other brokers have lost. It sets its data aside and rejoins once they have a quorum without it. If all of them run and have none, choose. {DIVERGED}"));
         }
@@ -379,7 +380,8 @@ impl Membership {
             "This broker's former data was set aside in {}, because the other brokers were rolled back or restored without it. It may have acknowledged work that the cluster has lost. To return to it, restore a backup; or stop all brokers, make that folder this broker's data directory, start the others with empty ones, and run 'skep cluster recover'. Otherwise move or delete the folder to clear this report",
             folder.display()
         )));
-        problems
+        conditions.extend(Kind::Membership.each(problems));
+        conditions
     }
 
     /// The brokers with their votes.

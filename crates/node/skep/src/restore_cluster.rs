@@ -7,8 +7,7 @@ use http::{Method, StatusCode};
 use indicatif::HumanBytes;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use skep_admin::conditions::Condition;
-use skep_admin::members::ClusterStatus;
+use skep_admin::verdict::Verdict;
 use skep_admin::{
     Backup, BackupId, BackupState, BrokerProgress, PartStage, PreviousData, RecoveryStatus,
     ResolvedTarget, RestoreCheck, RestoreProgress,
@@ -272,12 +271,8 @@ impl Cluster {
 pub struct StatusDetails {
     /// Lines for the operator.
     pub notes: Vec<String>,
-    /// What can be restored, if the API has answered.
-    pub recovery: Option<Result<RecoveryStatus, Failure>>,
-    /// The brokers' votes.
-    pub cluster: Option<ClusterStatus>,
-    /// Those of the node that has answered. Unlike in the topology, they have all details.
-    pub conditions: Vec<Condition>,
+    /// The verdict of a broker, if the API has answered.
+    pub verdict: Option<Verdict>,
 }
 
 /// The data that restores have kept, and the recovery status, if the management API answers at once.
@@ -299,22 +294,18 @@ pub async fn status_details(address: &str, tls: &TlsArguments, is_primary: bool)
         return StatusDetails::default();
     };
     let kept: Vec<PreviousData> = serde_json::from_slice(&body).unwrap_or_default();
-    let (recovery, exporters, cluster, health) = tokio::join!(
-        api.recovery(),
-        crate::exporters::status_lines(&management),
-        management.call(Method::GET, "/actuator/cluster/status", None),
-        management.call(Method::GET, "/actuator/health", None)
-    );
-    let mut health = health.map(|(_, body)| read(&body)).unwrap_or_default();
-    let conditions = health.pointer_mut("/details/conditions").map(Value::take);
+    let (recovery, exporters) =
+        tokio::join!(api.recovery(), crate::exporters::status_lines(&management));
+    // The broker reuses the recovery status, so that both agree.
+    let verdict = management
+        .call(Method::GET, "/actuator/cluster/verdict", None)
+        .await;
     let lines = kept.iter().map(kept_line).chain(recovery_line(&recovery));
     StatusDetails {
         notes: lines.chain(exporters).collect(),
-        recovery: Some(recovery),
-        cluster: cluster
+        verdict: verdict
             .ok()
             .and_then(|(_, body)| serde_json::from_slice(&body).ok()),
-        conditions: serde_json::from_value(conditions.unwrap_or_default()).unwrap_or_default(),
     }
 }
 

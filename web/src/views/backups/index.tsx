@@ -1,7 +1,7 @@
 // The Backups page: the recovery status, the timelines and the list of backups.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { may } from "../../access/rights.ts";
+import { isReadOnly, may } from "../../access/rights.ts";
 import { call } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import { onThisCluster } from "../../command.ts";
@@ -14,7 +14,7 @@ import { Head } from "../../ui/head.tsx";
 import { Dialog, Empty, Failure, Loading, Title } from "../../ui/parts.tsx";
 import { type Kind, State } from "../../ui/state.tsx";
 import { Ago, Time } from "../../ui/time.tsx";
-import { Summary, useCluster, useRecovery } from "../cluster/summary.tsx";
+import { Summary, useVerdict } from "../cluster/summary.tsx";
 import { Checks, useChecks } from "./checks.tsx";
 import {
   asOperator,
@@ -22,6 +22,7 @@ import {
   backupProblems,
   listBackups,
   type Part,
+  recoveryStatus,
   repairCommand,
 } from "./data.ts";
 import { type Base, extended, type History } from "./history.ts";
@@ -65,8 +66,15 @@ function useChange(value: string | undefined, react: () => void): void {
 const Backups: View = ({ place }) => {
   const period = place.query.get("since") ?? DEFAULT_PERIOD;
   const backups = useLoaded(listBackups, [], { pause: LIST_PAUSE, every: STATUS_EVERY });
-  const recovery = useRecovery(STATUS_EVERY);
-  const cluster = useCluster(recovery);
+  // Only the primary knows the recovery status.
+  const isKnown = may("BACKUP", "READ", "*") && !isReadOnly();
+  const recovery = useLoaded(
+    async (signal) => (isKnown ? recoveryStatus(signal) : null),
+    [isKnown],
+    { live: false, every: STATUS_EVERY },
+  );
+  const summary = useVerdict();
+  useChange(recovery.data ? JSON.stringify(recovery.data) : undefined, summary.reload);
   const checks = useChecks();
   const history = useLoaded((signal) => readHistory(period, signal), [period], {
     live: false,
@@ -100,12 +108,12 @@ const Backups: View = ({ place }) => {
       >
         Backups
       </Title>
-      <Summary {...cluster} />
+      <Summary {...summary} />
       <BackupProblems
         problems={backupProblems(status, all)}
-        told={cluster.verdict?.advice?.cause}
+        told={summary.verdict?.cause ?? undefined}
       />
-      <Failure error={backups.error ?? recovery.error ?? cluster.error ?? checks.error} />
+      <Failure error={backups.error ?? recovery.error ?? summary.error ?? checks.error} />
       {status && <Status status={status} />}
       {all.length > 0 && (
         <Timelines

@@ -21,18 +21,15 @@ import {
 } from "./health.ts";
 import { Placement, SpareBrokers } from "./placement.tsx";
 import { type ClusterState, isMember, isStarting, partitionOf } from "./state.ts";
-import { Summary, useCluster, useRecovery } from "./summary.tsx";
-
-/** Milliseconds between requests for the recovery status, which read the backup store. */
-const RECOVERY_EVERY = 30_000;
+import { Summary, useCluster, useVerdict } from "./summary.tsx";
 
 /** With more replicas, the brokers' tables start collapsed below the placement. */
 const OPEN_REPLICAS_MAX = 48;
 
 const Cluster: View = () => {
-  const cluster = useCluster(useRecovery(RECOVERY_EVERY));
-  const { brokers = [], exporters = [], state, error, reload } = cluster;
-  const told = cluster.verdict?.advice?.cause;
+  const { brokers = [], exporters = [], state, error, reload } = useCluster();
+  const summary = useVerdict();
+  const told = summary.verdict?.cause ?? undefined;
   const problems = useBackupProblems();
   const members = brokers.filter(({ nodeId }) => isMember(state, nodeId));
   const replicas = members.flatMap((one) => one.partitions);
@@ -41,8 +38,8 @@ const Cluster: View = () => {
   return (
     <>
       <Title>Cluster</Title>
-      <Summary {...cluster} />
-      <Failure error={error} />
+      <Summary {...summary} />
+      <Failure error={error ?? summary.error} />
       {found.length > 0 && (
         <ul class="problem" aria-label="Cluster problems">
           {found.map((trouble) => (

@@ -1,71 +1,57 @@
-// The verdict at the top of Cluster and Backups, and what it is made from.
+// The verdict at the top of Cluster and Backups, and the brokers.
 
-import { isReadOnly, may } from "../../access/rights.ts";
-import { call, Problem } from "../../api/client.ts";
-import { leaderlessIn, topology } from "../../api/leaders.ts";
-import { type Loaded, useLoaded } from "../../live.ts";
+import { may } from "../../access/rights.ts";
+import { call } from "../../api/client.ts";
+import { useLoaded } from "../../live.ts";
 import { Command } from "../../ui/command.tsx";
 import { Loading } from "../../ui/parts.tsx";
-import type { Site } from "../../ui/standby.tsx";
 import { State } from "../../ui/state.tsx";
-import { type Recovery, recoveryStatus } from "../backups/data.ts";
 import type { Exporter } from "../exporters.tsx";
 import type { Broker } from "./health.ts";
 import { loadState } from "./state.ts";
-import { type Verdict, verdictOf } from "./verdict.ts";
 
 /** Milliseconds between two looks: a broker that goes away writes no record. */
 const EVERY = 5000;
 
-/** The recovery status, which costs requests to the backup store. Only the primary knows it. */
-export function useRecovery(every: number): Loaded<Recovery | null> {
-  const isKnown = may("BACKUP", "READ", "*") && !isReadOnly();
-  return useLoaded(async (signal) => (isKnown ? recoveryStatus(signal) : null), [isKnown], {
-    live: false,
-    every,
-  });
+/** The answer of `GET /v2/verdict`. */
+interface Verdict {
+  serves: boolean;
+  canLoseBroker: boolean | null;
+  totalLossCost: string;
+  cause: string | null;
+  command: string | null;
 }
 
-/** The brokers, their layout and the verdict. After a failed request, nothing old is claimed. */
-export function useCluster(recovery: Loaded<Recovery | null>) {
+/** The verdict. After a failed request, nothing old is claimed. */
+export function useVerdict() {
+  const { data, error, reload } = useLoaded(
+    (signal) => call<Verdict>("GET", "/verdict", { signal }),
+    [],
+    { live: false, every: EVERY },
+  );
+  return { verdict: error ? undefined : data, error, reload };
+}
+
+/** The brokers and their layout. After a failed request, nothing old is claimed. */
+export function useCluster() {
   const isPermitted = may("SYSTEM", "READ", "*");
   const { data, error, reload } = useLoaded(
     async (signal) => {
-      const [shape, site, reports, state] = await Promise.all([
-        topology(signal),
-        call<Site>("GET", "/standby", { signal }),
+      const [reports, state] = await Promise.all([
         isPermitted
           ? call<{ items: Broker[]; exporters?: Exporter[] }>("GET", "/brokers", { signal })
           : undefined,
         isPermitted ? loadState(signal) : undefined,
       ]);
-      return {
-        isPrimary: site.role === "PRIMARY",
-        isLed: leaderlessIn(shape).length === 0,
-        replicationFactor: shape.replicationFactor,
-        brokers: reports?.items,
-        exporters: reports?.exporters,
-        state,
-      };
+      return { brokers: reports?.items, exporters: reports?.exporters, state };
     },
     [isPermitted],
     { pause: 1000, every: EVERY },
   );
-  const cluster = error ? undefined : data;
-  const lacksStore = recovery.error instanceof Problem && recovery.error.status === 404;
-  const status = recovery.error ? undefined : (recovery.data ?? undefined);
-  const verdict =
-    cluster && verdictOf({ ...cluster, recovery: lacksStore ? "no store" : status }, Date.now());
-  // A store that does not answer must not hold back the other answers.
-  const isCostKnown = recovery.data !== undefined || !!recovery.error;
-  return { ...cluster, verdict, isCostKnown, error, reload };
+  return { ...(error ? undefined : data), error, reload };
 }
 
-export function Summary(props: {
-  verdict: Verdict | undefined;
-  isCostKnown: boolean;
-  error: Error | undefined;
-}) {
+export function Summary(props: { verdict: Verdict | undefined; error: Error | undefined }) {
   if (props.error) return null;
   if (!props.verdict) {
     return (
@@ -74,27 +60,27 @@ export function Summary(props: {
       </div>
     );
   }
-  const { serves, canLoseBroker, totalLossCost, advice } = props.verdict;
+  const { serves, canLoseBroker, totalLossCost, cause, command } = props.verdict;
   return (
     <section class="panel verdict" aria-label="Verdict">
       <p>
         <State kind={serves ? "done" : "stuck"}>{serves ? "Serves" : "Does not serve"}</State>
-        {canLoseBroker === undefined ? (
+        {canLoseBroker === null ? (
           <State kind="ended">Fault tolerance unknown</State>
         ) : (
           <State kind={canLoseBroker ? "done" : "waiting"}>
             {canLoseBroker ? "Can" : "Cannot"} lose a broker
           </State>
         )}
-        {props.isCostKnown && <strong>A total loss now would cost {totalLossCost}.</strong>}
+        <strong>A total loss now would cost {totalLossCost}.</strong>
       </p>
-      {advice && (
+      {cause && command && (
         <dl class="facts">
           <dt>Cause</dt>
-          <dd>{advice.cause}</dd>
+          <dd>{cause}</dd>
           <dt>Run</dt>
           <dd>
-            <Command text={advice.command} />
+            <Command text={command} />
           </dd>
         </dl>
       )}

@@ -179,14 +179,23 @@ async fn checked<Q: Message + Default, A, F: Future<Output = Result<A, Status>>>
     }
 }
 
-/// Adds Skep's version, the site's role and the conditions. The versions in the message are those of
+/// Adds Skep's version, the site's role, the verdict and the conditions. The versions in the message are those of
 /// the Zeebe API, which clients compare.
 fn with_metadata<T>(gateway: &Gateway, mut response: Response<T>) -> Response<T> {
     let role = MetadataValue::from_static(gateway.brokers.topology().site_name());
     response.metadata_mut().insert("skep-site-role", role);
     let version = MetadataValue::from_static(env!("CARGO_PKG_VERSION"));
     response.metadata_mut().insert("skep-version", version);
+    let verdict = gateway.brokers.verdict_facts().verdict();
+    let verdict = serde_json::to_vec(&verdict).unwrap_or_default();
     let mut room = CONDITIONS_BYTES_MAX;
+    if let Some(left) = room.checked_sub(verdict.len()) {
+        room = left;
+        let value = MetadataValue::from_bytes(&verdict);
+        response
+            .metadata_mut()
+            .insert_bin("skep-verdict-bin", value);
+    }
     for (node, condition) in gateway.brokers.conditions() {
         let json = serde_json::to_vec(&(node.0, condition)).unwrap_or_default();
         let Some(left) = room.checked_sub(json.len()) else {

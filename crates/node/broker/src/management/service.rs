@@ -27,6 +27,7 @@ use skep_recovery::planning::preview;
 use skep_rest::change_clock;
 use skep_system::clock::now_ms;
 
+use crate::management::verdict::{RecoveryCache, verdict};
 use crate::management::{LEADER_TIMEOUT, ManagedNode, instances, recovery, refused, report};
 use crate::operations::admin_of;
 
@@ -44,6 +45,7 @@ pub struct AdminService {
     is_continuous: bool,
     purges: Purges,
     checks: Checks,
+    recovery: RecoveryCache,
 }
 
 impl AdminService {
@@ -61,6 +63,7 @@ impl AdminService {
             generates_backup_ids: config.backup.automatic_backups().is_some(),
             is_continuous: config.backup.continuous.is_some(),
             checks,
+            recovery: RecoveryCache::default(),
             purges: Purges {
                 is_test_mode: config.controls_clock,
                 automatic_backups: config.backup.automatic_backups(),
@@ -194,6 +197,7 @@ impl Service for AdminService {
             .into_iter()
             .chain(status.problem);
         status.problem = problems.reduce(|first, second| format!("{first}. {second}"));
+        self.recovery.set(&Ok(status.clone()));
         Ok(status)
     }
 
@@ -415,6 +419,12 @@ impl Service for AdminService {
             members: self.node.membership.members().await,
             problems: admin::conditions::problems(&self.node.conditions()),
         })
+    }
+
+    async fn get_verdict(&self, request: admin::GetVerdict) -> Reply<admin::verdict::Verdict> {
+        let age_max = Duration::from_millis(request.recovery_age_ms_max);
+        let assess = self.get_recovery_status(admin::GetRecoveryStatus {});
+        Ok(verdict(&self.node, self.recovery.get(&self.node, age_max, assess)).await)
     }
 
     async fn recover_cluster(&self, request: admin::RecoverCluster) -> Reply<QuorumRecovery> {

@@ -3,6 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 use serde::Deserialize;
 use skep_admin::RecoveryStatus;
+pub use skep_admin::verdict::rough;
 
 use crate::failure::{Code, Failure};
 use crate::text::line;
@@ -79,17 +80,6 @@ pub fn next(schedule: &Schedule, now: Timestamp) -> String {
 /// Milliseconds as [`rough`] shows them, rounded up.
 pub fn rough_ms(ms: u64) -> String {
     rough(SignedDuration::from_secs(ms.div_ceil(1000).cast_signed()))
-}
-
-/// A duration in its two largest units.
-pub fn rough(duration: SignedDuration) -> String {
-    let seconds = duration.as_secs();
-    match seconds {
-        i64::MIN..60 => format!("{seconds}s"),
-        60..3600 => format!("{}m {}s", seconds / 60, seconds % 60),
-        3600..86_400 => format!("{}h {}m", seconds / 3600, seconds / 60 % 60),
-        _ => format!("{}d {}h", seconds / 86_400, seconds / 3600 % 24),
-    }
 }
 
 #[cfg(test)]

@@ -1,14 +1,12 @@
 //! `skep status`.
 
-mod verdict;
-
 use serde_json::{Value, json};
 use skep_admin::conditions::Condition;
 use skep_admin::layout::BROKERS_MAX;
+use skep_admin::verdict::Verdict;
 use skep_gateway::proto;
 use tonic::metadata::MetadataMap;
 
-use self::verdict::Verdict;
 use super::address::address_of;
 use super::{connect, refused};
 use crate::cli::StatusArguments;
@@ -31,8 +29,10 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
     let role = header("skep-site-role").unwrap_or("PRIMARY");
     let (address, _) = address_of(gateway);
     let details = status_details(&arguments.management, &gateway.tls, role == "PRIMARY").await;
-    let all = Vec::from_iter(conditions(&metadata).map(|(_, it)| it));
-    let verdict = Verdict::of(&topology, role == "PRIMARY", &all, &details);
+    // Without the management API, there is only what the gateway concludes from the topology.
+    let verdict = details.verdict.or_else(|| {
+        serde_json::from_slice(&metadata.get_bin("skep-verdict-bin")?.to_bytes().ok()?).ok()
+    });
     if arguments.json {
         let json = json!({
             "gateway": address,
@@ -61,7 +61,9 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
         counted(topology.partitions_count, "partition"),
         topology.replication_factor,
     ))?;
-    output::print_line(format_args!("{}", verdict.lines().join("\n")))?;
+    if let Some(verdict) = &verdict {
+        output::print_line(format_args!("{}", verdict_lines(verdict).join("\n")))?;
+    }
     if role != "PRIMARY" {
         output::print_line(format_args!(
             "Role: {}. This site refuses commands; see 'skep standby status'",
@@ -91,6 +93,29 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
         output::print_line(format_args!("{note}"))?;
     }
     Ok(())
+}
+
+fn verdict_lines(verdict: &Verdict) -> Vec<String> {
+    let serves = match verdict.serves {
+        true => "serves",
+        false => "does not serve",
+    };
+    let tolerance = match verdict.can_lose_broker {
+        Some(true) => "can lose a broker",
+        Some(false) => "cannot lose a broker",
+        None => "fault tolerance unknown",
+    };
+    let cost = line(&verdict.total_loss_cost);
+    let summary = format!("Verdict: {serves}; {tolerance}; a total loss now would cost {cost}");
+    let cause = verdict
+        .cause
+        .iter()
+        .map(|it| format!("Cause: {}", line(it)));
+    let command = verdict
+        .command
+        .iter()
+        .map(|it| format!("Run: {}", line(it)));
+    [summary].into_iter().chain(cause).chain(command).collect()
 }
 
 /// Each with the node that reports it.

@@ -254,6 +254,28 @@ fn leader_that_waits_for_a_write_is_replaced_and_bypassed() {
 }
 
 #[test]
+fn verdict_names_a_full_follower_of_a_cluster_that_serves() {
+    let mut cluster = Cluster::new(3, 1, 3);
+    let port = cluster.places[0].serve_rest();
+    cluster.places[2].set("ZEEBE_BROKER_DATA_DISK_FREESPACE_PROCESSING", "100000GB");
+    let _brokers = Vec::from_iter(cluster.places.iter().map(crate::common::cluster::begin));
+    eventually(|| {
+        let (_, text) =
+            crate::common::try_request(port, "GET", "/v2/verdict", "").unwrap_or_default();
+        let verdict: Value = serde_json::from_str(&text).unwrap_or_default();
+        let cause = verdict["cause"].as_str().unwrap_or_default();
+        let is_right = verdict["serves"] == true
+            && cause.starts_with("At broker 2: The broker is out of disk");
+        is_right.then_some(()).ok_or(text)
+    });
+    eventually(|| {
+        let text = text_of(&cluster.places[0].run(&["status"]));
+        let is_right = text.contains("Verdict: serves;") && text.contains("Cause: At broker 2");
+        is_right.then_some(()).ok_or(text)
+    });
+}
+
+#[test]
 fn leader_whose_followers_stall_says_that_it_cannot_commit() {
     let mut cluster = Cluster::new(3, 1, 3);
     let port = cluster.places[0].serve_rest();
