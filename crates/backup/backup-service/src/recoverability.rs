@@ -8,7 +8,7 @@ pub mod monitor;
 use skep_admin::{ArchiveProgress, RecoveryStatus};
 use skep_backup::history::{Coverage, Planner, Recorded, Search};
 use skep_backup::testkit::Bug;
-use skep_backup::{BackupState, RestoreError, RetryPolicy};
+use skep_backup::{BackupId, BackupState, RestoreError, RetryPolicy};
 use skep_blob::{BlobStore, hidden_backups};
 
 /// Age at which a base backup is replaced: a long archive is slow to restore.
@@ -112,12 +112,7 @@ fn judge(planner: &Planner<'_>, coverage: Option<&Coverage>, present: &Present) 
         .latest_backup()
         .filter(|id| is_own && planner.is_unusable(*id));
     status.needs_backup = unusable.is_some() || coverage.is_none();
-    let damaged = unusable.map(|id| {
-        let command = format!("skep backup verify {id} --repair");
-        let problem =
-            format!("The latest backup, {id}, is damaged. Take a new one, or run '{command}'");
-        (problem, command)
-    });
+    let damaged = unusable.map(damaged_backup);
     (status.problem, status.command) = damaged.or_else(|| failed_backup(recorded)).unzip();
     let Some(archives) = &present.archives else {
         // The archive may remain from before the continuous backup was disabled.
@@ -221,6 +216,14 @@ fn lacks_index(recorded: &Recorded, coverage: &Coverage) -> bool {
         .iter()
         .find(|it| it.backup_id == coverage.base);
     base.is_some_and(|it| it.details.iter().any(|one| one.index_bytes.is_none()))
+}
+
+/// The problem of a latest backup that is damaged, and its command.
+fn damaged_backup(id: BackupId) -> (String, String) {
+    let command = format!("skep backup verify {id} --repair");
+    let problem =
+        format!("The latest backup, {id}, is damaged. Take a new one, or run '{command}'");
+    (problem, command)
 }
 
 /// The problem of a last backup that has failed, and its command.

@@ -222,6 +222,15 @@ pub fn serve_route(
     })
 }
 
+/// Handlers read the first value of a parameter, so another one would be ignored.
+fn read_query(text: &str, known: &[&str]) -> Result<Query, Problem> {
+    let query = Query::parse(text);
+    known
+        .iter()
+        .try_for_each(|name| query.require_single(name))?;
+    Ok(query)
+}
+
 /// Answers a request: authenticates the client, reads the body, and calls `handler`.
 /// Requests are counted by the `place` of their route in the table.
 async fn serve(
@@ -250,21 +259,17 @@ async fn serve(
             admit(&served.gateway, &head, rule).await?
         };
         let known = route.map_or(&[][..], |route| route.query);
-        let query = Query::parse(uri.query().unwrap_or_default());
-        known
-            .iter()
-            .try_for_each(|name| query.require_single(name))?;
+        let query = read_query(uri.query().unwrap_or_default(), known)?;
         let is_dry_run = dry_runs::is_wanted(&query, known)?;
         let mut stream = Body::empty();
         let mut memory = config.capacity.memory.reservation(!is_new_work(uri.path()));
+        route.map_or(Ok(()), |_| check_unasked(&head))?;
         let body = match route {
             Some(route) if route.is_streamed => {
-                check_unasked(&head)?;
                 stream = body;
                 Bytes::new()
             }
             Some(_) => {
-                check_unasked(&head)?;
                 let until = begun + config.request_timeout;
                 asked::read_request(&head.headers, body, config, until, &mut memory).await?
             }

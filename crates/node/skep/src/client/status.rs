@@ -29,10 +29,7 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
     let role = header("skep-site-role").unwrap_or("PRIMARY");
     let (address, _) = address_of(gateway);
     let details = status_details(&arguments.management, &gateway.tls, role == "PRIMARY").await;
-    // Without the management API, there is only what the gateway concludes from the topology.
-    let verdict = details.verdict.or_else(|| {
-        serde_json::from_slice(&metadata.get_bin("skep-verdict-bin")?.to_bytes().ok()?).ok()
-    });
+    let verdict = details.verdict.or_else(|| verdict_of_gateway(&metadata));
     if arguments.json {
         let json = json!({
             "gateway": address,
@@ -93,6 +90,11 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
         output::print_line(format_args!("{note}"))?;
     }
     Ok(())
+}
+
+/// What the gateway concludes from the topology alone.
+fn verdict_of_gateway(metadata: &MetadataMap) -> Option<Verdict> {
+    serde_json::from_slice(&metadata.get_bin("skep-verdict-bin")?.to_bytes().ok()?).ok()
 }
 
 fn verdict_lines(verdict: &Verdict) -> Vec<String> {
