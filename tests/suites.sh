@@ -8,7 +8,7 @@ campaign_only="role_changes_survive_a_fault_at_each_write"
 campaign_only+=" real_server_shows_losses_and_nothing_else"
 campaign_only+=" kafka_and_webhook_agree_with_files_after_faults"
 # What the default filter of .config/nextest.toml excludes.
-not_tests="write_until_killed write_with_a_limit write_the_golden_store level_2_release_"
+not_tests="write_until_killed write_with_a_limit write_the_golden_store"
 
 # A regular expression for the reasons that name a suite's tools.
 words_of() {
@@ -28,7 +28,7 @@ words_of() {
     java) echo 'Java client|camunda-client-java|Camunda Process Test' ;;
     browser) echo Chromium ;;
     otlp) echo 'OTLP receiver' ;;
-    releases) echo 'earlier build|release [0-9a-f]+' ;;
+    releases) echo 'earlier build' ;;
     *) echo '^$' ;;
     esac
 }

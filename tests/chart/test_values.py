@@ -352,10 +352,9 @@ class Values(unittest.TestCase):
         listed = re.findall(r"^- ([\w.]+): ", notes, re.MULTILINE)
         self.assertEqual(sorted(listed), ["connectors", "elasticsearch", "global.elasticsearch", "operate"])
 
-    def test_a_release_with_the_tag_latest_can_be_upgraded(self) -> None:
+    def test_the_tag_latest_of_a_registry_is_only_a_warning(self) -> None:
         namespace, warning = Namespace("latest"), "WARNING: global.image.tag is latest"
         self.assertIn(warning, namespace.deploy({"global": {"image": {"registry": "r.example", "tag": "latest"}}}))
-        self.assertIn(warning, namespace.deploy({"global": {"image": {"tag": "latest"}}}))
 
     def test_no_probe_that_kills_depends_on_a_quorum(self) -> None:
         probes = {"livenessProbe": {"probePath": "/actuator/health/readiness"}, "startupProbe": {"probePath": "/ready"}}

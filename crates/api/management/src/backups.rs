@@ -9,7 +9,7 @@ use axum::response::Response;
 use serde_json::{Value, json};
 use skep_admin::{
     Admin, Backup, BackupId, BackupState, DeleteBackup, GetBackup, GetBackupHistory,
-    GetBackupSchedule, GetRecoveryStatus, GetStoreKey, ListAllBackups, ListBackups, RequestError,
+    GetBackupSchedule, GetRecoveryStatus, ListAllBackups, ListBackups, RequestError,
     ResetBackupState, TakeBackup, TakeNextBackup, TakeStoreOver,
 };
 
@@ -209,12 +209,6 @@ pub async fn timelines(State(admin): State<Arc<dyn Admin>>, RawQuery(query): Raw
         Ok(since_ms) => ok(admin.call(GetBackupHistory { since_ms }).await),
         Err(error) => failed(&error),
     }
-}
-
-/// `GET /actuator/backupStore/key`.
-pub async fn store_key(State(admin): State<Arc<dyn Admin>>) -> Response {
-    let key = admin.call(GetStoreKey {}).await;
-    ok(key.map(|key| json!({"key": key})))
 }
 
 /// `POST /actuator/backupStore/takeOver`: answers 204.

@@ -23,7 +23,7 @@ use crate::views::{ChangeStatus, ChangeView, StepView, StepsView};
 pub async fn list(State(admin): State<Arc<dyn Admin>>) -> Response {
     let listed = async {
         let changes = Changes {
-            state: &state(&*admin).await?.unwrap_or_default(),
+            state: &state(&*admin).await?,
             directives: &directives(&*admin).await,
             purges: admin.call(GetPurgeStatus {}).await?.unwrap_or_default(),
         };
@@ -38,7 +38,7 @@ pub async fn show(State(admin): State<Arc<dyn Admin>>, Path(id): Path<String>) -
         let unknown = || RequestError::NotFound(format!("There is no change with the id {id}"));
         let id = id.parse().map_err(|_| unknown())?;
         let mut changes = Changes {
-            state: &state(&*admin).await?.unwrap_or_default(),
+            state: &state(&*admin).await?,
             directives: &directives(&*admin).await,
             purges: PurgeStatus::default(),
         };

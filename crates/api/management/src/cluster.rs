@@ -1,6 +1,5 @@
 //! The state of the cluster, and returning each leadership to its preferred broker.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::State;
@@ -8,8 +7,8 @@ use axum::response::Response;
 use skep_admin::exporters::Directives;
 use skep_admin::scaling::ClusterState;
 use skep_admin::{
-    Admin, GetCluster, GetClusterRecord, GetClusterState, GetExporterDirectives, GetPurgeStatus,
-    Rebalance, Reply, RequestError,
+    Admin, GetClusterRecord, GetClusterState, GetExporterDirectives, GetPurgeStatus,
+    Rebalance, Reply,
 };
 
 use crate::changes::Changes;
@@ -21,12 +20,9 @@ pub async fn cluster(State(admin): State<Arc<dyn Admin>>) -> Response {
     ok(async { describe(&*admin, state(&*admin).await?).await }.await)
 }
 
-/// The layout and its changes; `None` from an earlier release, which makes no changes.
-pub async fn state(admin: &dyn Admin) -> Reply<Option<ClusterState>> {
-    match admin.call(GetClusterState {}).await {
-        Err(RequestError::Unsupported) => Ok(None),
-        state => state.map(Some),
-    }
+/// The layout and its changes.
+pub async fn state(admin: &dyn Admin) -> Reply<ClusterState> {
+    admin.call(GetClusterState {}).await
 }
 
 /// The directives for exporters, if the broker has any to tell.
@@ -38,24 +34,13 @@ pub async fn directives(admin: &dyn Admin) -> Directives {
 }
 
 /// A state with the exporters, and with the changes of all kinds.
-pub async fn describe(admin: &dyn Admin, state: Option<ClusterState>) -> Reply<ClusterView> {
+pub async fn describe(admin: &dyn Admin, state: ClusterState) -> Reply<ClusterView> {
     let directives = &directives(admin).await;
-    let view = match &state {
-        Some(state) => views::cluster(state, directives),
-        None => ClusterView {
-            version: 1,
-            brokers: views::topology(
-                admin.call(GetCluster {}).await?,
-                &BTreeMap::new(),
-                directives,
-            ),
-            ..ClusterView::default()
-        },
-    };
+    let view = views::cluster(&state, directives);
     // The members are known even while a partition has no leader.
     let purges = admin.call(GetPurgeStatus {}).await.unwrap_or_default();
     let changes = Changes {
-        state: &state.unwrap_or_default(),
+        state: &state,
         directives,
         purges: purges.unwrap_or_default(),
     };

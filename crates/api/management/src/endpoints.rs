@@ -98,31 +98,20 @@ impl Exposure {
     }
 }
 
-/// Which other nodes may forward a request to a broker.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ForwardedBy {
-    /// None: it is about the broker that is asked.
-    Nobody,
-    /// Other brokers, for themselves.
-    Brokers,
-    /// Standalone gateways too, for their clients.
-    Gateways,
-}
-
 /// A route that brokers answer.
 pub(crate) struct Route {
     pub path: &'static str,
     pub rule: Rule,
-    /// Without one the route is always served: the cluster's other brokers need it.
-    pub endpoint: Option<Endpoint>,
-    pub forwarded_by: ForwardedBy,
+    pub endpoint: Endpoint,
+    /// Whether a standalone gateway has a broker answer it. Otherwise it is about the broker asked.
+    pub is_forwarded: bool,
     pub methods: fn() -> MethodRouter<Arc<dyn Admin>>,
 }
 
 impl Route {
     /// Whether it is served.
     pub fn is_exposed(&self, exposure: &Exposure) -> bool {
-        self.endpoint.is_none_or(|endpoint| exposure.has(endpoint))
+        exposure.has(self.endpoint)
     }
 
     /// Its handlers, bound to an admin service.
@@ -133,7 +122,7 @@ impl Route {
     /// The endpoint that a broker must expose to serve this route for a gateway. Below `/v2`, only
     /// the gateway's exposure counts, as for the REST API.
     pub fn required_of_broker(&self) -> Option<Endpoint> {
-        self.endpoint.filter(|_| !self.path.starts_with("/v2/"))
+        (!self.path.starts_with("/v2/")).then_some(self.endpoint)
     }
 
     /// Whether a path and query belong to it.
@@ -151,31 +140,24 @@ impl Route {
 /// All routes that brokers answer.
 pub(crate) const ROUTES: &[Route] = &[
     Route {
-        path: "/actuator/backupStore/key",
-        rule: Rule::Restore,
-        endpoint: None,
-        forwarded_by: ForwardedBy::Brokers,
-        methods: || get(backups::store_key),
-    },
-    Route {
         path: "/actuator/backupStore/takeOver",
         rule: Rule::Restore,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || post(backups::take_store_over),
     },
     Route {
         path: "/actuator/backups",
         rule: Rule::Backups,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || get(backups::list).post(backups::take_by_body),
     },
     Route {
         path: "/actuator/backups/{id}",
         rule: Rule::Backups,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || {
             get(backups::show)
                 .post(backups::take_by_path)
@@ -185,64 +167,64 @@ pub(crate) const ROUTES: &[Route] = &[
     Route {
         path: "/actuator/backupRuntime",
         rule: Rule::Backups,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || get(backups::list).post(backups::take_by_body),
     },
     Route {
         path: "/actuator/backupRuntime/state",
         rule: Rule::Backups,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || delete(backups::reset_state),
     },
     Route {
         path: "/actuator/backupRuntime/{id}",
         rule: Rule::Backups,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || get(backups::show_newer).delete(backups::delete),
     },
     Route {
         path: "/actuator/backupSchedule",
         rule: Rule::Backups,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || get(backups::schedule),
     },
     Route {
         path: "/actuator/backupRecovery",
         rule: Rule::Backups,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || get(backups::recovery),
     },
     Route {
         path: "/actuator/backupTimelines",
         rule: Rule::Backups,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || get(backups::timelines),
     },
     Route {
         path: "/v2/restore/preview",
         rule: Rule::Restore,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || post(in_place::preview),
     },
     Route {
         path: "/v2/mode",
         rule: Rule::Restore,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || patch(in_place::mode),
     },
     Route {
         path: "/v2/restore",
         rule: Rule::Restore,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || {
             get(in_place::progress)
                 .post(in_place::start)
@@ -253,120 +235,120 @@ pub(crate) const ROUTES: &[Route] = &[
     Route {
         path: "/v2/restore/kept",
         rule: Rule::Restore,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || get(in_place::previous).fallback(nothing),
     },
     Route {
         path: "/v2/restore/kept/{id}",
         rule: Rule::Restore,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || delete(in_place::discard).fallback(nothing),
     },
     Route {
         path: "/actuator/standby",
         rule: Rule::Backups,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || get(standby::status),
     },
     Route {
         path: "/actuator/standby/promote",
         rule: Rule::Standby,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || post(standby::change::<standby::PromoteBody>),
     },
     Route {
         path: "/actuator/standby/switchover",
         rule: Rule::Standby,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || post(standby::change::<standby::SwitchoverBody>),
     },
     Route {
         path: "/actuator/standby/rejoin",
         rule: Rule::Standby,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || post(standby::change::<standby::RejoinBody>),
     },
     Route {
         path: "/actuator/standby/diverged",
         rule: Rule::Standby,
-        endpoint: Some(Endpoint::Backups),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Backups,
+        is_forwarded: true,
         methods: || get(standby::diverged),
     },
     Route {
         path: "/actuator/partitions",
         rule: Rule::System,
-        endpoint: Some(Endpoint::Partitions),
-        forwarded_by: ForwardedBy::Nobody,
+        endpoint: Endpoint::Partitions,
+        is_forwarded: false,
         methods: || get(health::partitions),
     },
     Route {
         path: "/actuator/cluster",
         rule: Rule::Scaling,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || get(cluster::cluster).patch(scaling::resize),
     },
     Route {
         path: "/actuator/cluster/brokers",
         rule: Rule::Scaling,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || post(scaling::set_brokers),
     },
     Route {
         path: "/actuator/cluster/brokers/{id}",
         rule: Rule::Scaling,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || post(scaling::change_broker).delete(scaling::change_broker),
     },
     Route {
         path: "/actuator/cluster/brokers/{id}/partitions/{partition}",
         rule: Rule::Scaling,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || post(scaling::change_replica).delete(scaling::change_replica),
     },
     Route {
         path: "/actuator/cluster/routing-state",
         rule: Rule::Scaling,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || any(scaling::refuse_routing),
     },
     Route {
         path: "/actuator/cluster/partitioning",
         rule: Rule::Scaling,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || any(scaling::refuse_zones),
     },
     Route {
         path: "/actuator/cluster/zones/{id}",
         rule: Rule::Scaling,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || any(scaling::refuse_zones),
     },
     Route {
         path: "/actuator/cluster/record",
         rule: Rule::System,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || get(cluster::record),
     },
     Route {
         path: "/actuator/cluster/status",
         rule: Rule::System,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || get(members::status),
     },
     Route {
@@ -379,79 +361,79 @@ pub(crate) const ROUTES: &[Route] = &[
     Route {
         path: "/actuator/cluster/recover",
         rule: Rule::Standby,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || post(members::recover),
     },
     Route {
         path: "/actuator/cluster/acceptEmptyStart",
         rule: Rule::Standby,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || post(members::accept_empty_start),
     },
     Route {
         path: "/actuator/cluster/purge",
         rule: Rule::System,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || post(purge::purge),
     },
     Route {
         path: "/actuator/cluster/changes",
         rule: Rule::System,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || get(changes::list),
     },
     Route {
         path: "/actuator/cluster/changes/{id}",
         rule: Rule::Scaling,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || get(changes::show).delete(scaling::cancel),
     },
     Route {
         path: "/actuator/rebalance",
         rule: Rule::System,
-        endpoint: Some(Endpoint::Rebalance),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Rebalance,
+        is_forwarded: true,
         methods: || post(cluster::rebalance),
     },
     Route {
         path: "/actuator/exporting/{operation}",
         rule: Rule::Exporting,
-        endpoint: Some(Endpoint::Exporting),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Exporting,
+        is_forwarded: true,
         methods: || post(exporting::change),
     },
     Route {
         path: "/actuator/exporters",
         rule: Rule::System,
-        endpoint: Some(Endpoint::Exporters),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Exporters,
+        is_forwarded: true,
         methods: || get(exporters::list),
     },
     Route {
         path: "/actuator/exporters/{*change}",
         // Not EXPORTER PAUSE: a pause loses no records, but disabling can.
         rule: Rule::System,
-        endpoint: Some(Endpoint::Exporters),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Exporters,
+        is_forwarded: true,
         methods: || post(exporters::change).delete(exporters::change),
     },
     Route {
         path: "/actuator/clock",
         rule: Rule::System,
-        endpoint: Some(Endpoint::Clock),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Clock,
+        is_forwarded: true,
         methods: || get(clock::show).delete(clock::reset),
     },
     Route {
         path: "/actuator/clock/{change}",
         rule: Rule::System,
-        endpoint: Some(Endpoint::Clock),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Clock,
+        is_forwarded: true,
         methods: || post(clock::change),
     },
 ];
@@ -475,7 +457,7 @@ mod tests {
     #[test]
     fn the_manual_has_every_route_and_endpoint() {
         let page = skep_reference::read("management-api.md");
-        for route in ROUTES.iter().filter(|route| route.endpoint.is_some()) {
+        for route in ROUTES {
             let path = route.path.split('{').next().unwrap_or_default();
             assert!(
                 page.contains(path),

@@ -14,7 +14,6 @@ mod backups;
 mod changes;
 mod clock;
 mod cluster;
-mod compatibility;
 mod endpoints;
 mod exporters;
 mod exporting;

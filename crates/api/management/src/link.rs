@@ -12,7 +12,7 @@ pub const ANSWER_BYTES_MAX: usize = 8 << 20;
 /// The message for a larger one.
 pub const TOO_LONG: &str = "The answer is too long for a gateway to forward; ask a broker";
 
-/// The envelope of a request between nodes, which all releases can decode.
+/// The envelope of a request between nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Asked {
     /// HTTP method.
@@ -50,7 +50,4 @@ pub trait Link: Send + Sync + 'static {
         access: Access,
         least_timeout: Duration,
     ) -> BoxFuture<'_, Reply<Answered>>;
-
-    /// Whether the feature level shows that all brokers have the admin service.
-    fn is_upgraded(&self) -> bool;
 }

@@ -8,13 +8,14 @@ use serde_json::json;
 use skep_admin::{Admin, Reply, Request, RequestError, Response};
 
 use crate::admission::least_timeout;
-use crate::compatibility;
 use crate::endpoints::{Endpoint, Exposure};
 use crate::link::{ANSWER_BYTES_MAX, Answered, Asked, Link, TOO_LONG};
 use crate::responses::NOTHING;
 
 /// Marks an envelope as a typed request, in version 1 of the format.
-pub const TARGET: &str = "/admin/1";
+const TARGET: &str = "/admin/1";
+
+const UNTYPED: &str = "The broker does not accept this request from a gateway of an earlier release. Send it to a broker, or upgrade the gateway";
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -51,18 +52,18 @@ impl Admin for Remote {
             let (access, timeout) = (call.request.access(), least_timeout(&call.request));
             let answered = self.link.send(asked, access, timeout).await;
             let answered = answered.map_err(RequestError::in_transport)?;
-            // The feature level is not consulted: a cluster that needs a restore may not know it.
-            if compatibility::is_unknown(&answered) {
-                return compatibility::execute(&*self.link, call.request).await;
-            }
             answered.decode()?
         })
     }
 }
 
 /// Executes a typed request of another node.
-pub async fn answer(admin: &dyn Admin, exposure: &Exposure, body: &[u8]) -> Answered {
-    let reply = match serde_json::from_slice::<Call>(body) {
+pub async fn answer(admin: &dyn Admin, exposure: &Exposure, asked: &Asked) -> Answered {
+    if asked.target != TARGET {
+        let body = json!({ "message": UNTYPED }).to_string().into_bytes();
+        return Answered { status: 503, body };
+    }
+    let reply = match serde_json::from_slice::<Call>(&asked.body) {
         Err(_) => Err(RequestError::Unsupported),
         Ok(call) if call.endpoint.is_some_and(|one| !exposure.has(one)) => {
             Err(RequestError::NotFound(NOTHING.to_owned()).in_transport())

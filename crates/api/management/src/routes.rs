@@ -16,13 +16,13 @@ use skep_tls::Listener;
 use tower::ServiceExt;
 
 use crate::admission::{Admission, BODY_BYTES_MAX, LimitedAdmin, least_http_timeout, within};
-use crate::endpoints::{Endpoint, Exposure, ForwardedBy, ROUTES};
+use crate::endpoints::{Endpoint, Exposure, ROUTES};
 use crate::health::{self, HealthNow, MetricsNow};
 use crate::link::{Answered, Asked, Link};
 use crate::permissions::{Callers, LateCallers, enforce};
 use crate::remote::{self, Remote, remote_admin};
 use crate::responses::{failed, nothing};
-use crate::{Loggers, Node, compatibility, loggers};
+use crate::{Loggers, Node, loggers};
 
 /// The management API of a node. Clones share their state.
 #[derive(Clone)]
@@ -65,15 +65,14 @@ impl Api {
         exposure: &Exposure,
         timeout: Duration,
     ) -> Api {
-        let forward = middleware::from_fn_with_state(Arc::clone(&link), compatibility::forward);
         let exposed = ROUTES.iter().filter(|route| route.is_exposed(exposure));
         let mut routes = Router::new();
-        for route in exposed.filter(|route| route.forwarded_by == ForwardedBy::Gateways) {
+        for route in exposed.filter(|route| route.is_forwarded) {
             let admin = Arc::new(Remote {
                 link: Arc::clone(&link),
                 endpoint: route.required_of_broker(),
             });
-            routes = routes.route(route.path, route.handlers(admin).layer(forward.clone()));
+            routes = routes.route(route.path, route.handlers(admin));
         }
         let router = of_process(exposure, node, loggers).merge(limited(routes));
         Api::new(bounded(router, timeout), remote_admin(link), exposure)
@@ -115,10 +114,7 @@ impl Api {
 
     /// Answers a request that another node has forwarded.
     pub async fn answer(&self, asked: Asked) -> Answered {
-        match asked.target == remote::TARGET {
-            true => remote::answer(&*self.admin, &self.exposure, &asked.body).await,
-            false => compatibility::answer(&self.admin, self.router.clone(), asked).await,
-        }
+        remote::answer(&*self.admin, &self.exposure, &asked).await
     }
 
     /// The admin service for this node's REST API, whichever endpoints are exposed.

@@ -145,7 +145,7 @@ pub async fn cancel(
         } else {
             admin.call(CancelClusterChange { id }).await?
         };
-        cluster::describe(&*admin, Some(state)).await
+        cluster::describe(&*admin, state).await
     };
     ok(cancelled.await)
 }

@@ -1,8 +1,7 @@
 //! The control file of a data directory: `docs/internals/formats/control.md`.
 //!
 //! # Invariants
-//! - Each section has one authority: this file if it has sections, otherwise the separate file that
-//!   earlier releases use (`released`).
+//! - Every write leaves the current layout: a directory with an older one is converted first.
 //! - Writers hold [`lock`], so that updates of different sections do not overwrite each other.
 //!   Readers need no lock.
 
@@ -15,15 +14,12 @@ use std::time::UNIX_EPOCH;
 use serde::{Deserialize, Serialize};
 use skep_backup::document::{self, DocumentError, Format};
 use skep_backup::{RestoreError, StoreOwner};
-use skep_config::{BrokerConfig, Layout};
-use skep_protocol::{Feature, FeatureLevel};
+use skep_config::Layout;
 use skep_record::Switches;
 
-use crate::BROKER_LOCK;
-use crate::files::{CONTROL_LOCK, disk, fill_reserve, read_optional, remove_synced, write_synced};
-use crate::marker::Role;
-use crate::released::{self, SeparateFile};
+use crate::files::{CONTROL_LOCK, disk, fill_reserve, read_optional, write_synced};
 use crate::sections::{Reset, Sections, Step};
+use crate::{BROKER_LOCK, barrier, migrations};
 
 pub(crate) const CONTROL: &str = "control.json";
 
@@ -33,19 +29,21 @@ const FORMAT: Format = Format {
 };
 
 /// The content of the control file. A missing file is the default.
-#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Control {
     /// The number of the generation at the root. A standby's record names its own.
     pub generation: u64,
     /// The [`fingerprint`] of the files that are known to be up to date.
     pub fingerprint: Option<String>,
-    /// Whether the sections stay here after a replacement, because no rollback is expected.
-    pub is_consolidated: bool,
+    /// Whether the file has the sections for good. It is always written so; otherwise release 0.3.0
+    /// would move them to separate files.
+    is_consolidated: bool,
     /// Whether the directory belongs to a drill, in all its generations.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_drill: bool,
-    pub sections: Option<Sections>,
+    /// `None` only in the file of an earlier release; never after [`Control::read`].
+    sections: Option<Sections>,
     /// The empty generation that the next start begins.
     pub reset: Option<Reset>,
     /// The remaining phases of a committed replacement.
@@ -65,15 +63,28 @@ pub(crate) struct Control {
 type Field<T> = fn(&mut Sections) -> &mut Option<T>;
 
 impl Sections {
-    /// Reads all sections of a directory that no broker is using.
+    /// Reads all sections of a directory.
     pub fn read(directory: &Path) -> Result<Sections, RestoreError> {
-        let sections = Control::read(directory)?.sections;
-        sections.map_or_else(|| released::read_all(directory), Ok)
+        Ok(Control::read(directory)?.sections.unwrap_or_default())
     }
 }
 
 impl Control {
+    /// Reads a directory of any layout, and changes nothing.
     pub fn read(directory: &Path) -> Result<Control, RestoreError> {
+        let mut control = Control::read_file(directory)?;
+        if control.sections.is_none() {
+            let separate = migrations::read_sections(directory);
+            // A conversion may have deleted these files meanwhile.
+            control = Control::read_file(directory)?;
+            if control.sections.is_none() {
+                control.sections = Some(separate?);
+            }
+        }
+        Ok(control)
+    }
+
+    fn read_file(directory: &Path) -> Result<Control, RestoreError> {
         let path = directory.join(CONTROL);
         let Some(bytes) = read_optional(&path)? else {
             return Ok(Control::default());
@@ -87,12 +98,31 @@ impl Control {
         })
     }
 
-    pub fn write(&self, directory: &Path) -> Result<(), RestoreError> {
-        let path = directory.join(CONTROL);
-        match *self == Control::default() {
-            true => remove_synced(&path),
-            false => write_synced(&path, &document::encode(FORMAT, self)),
+    /// Like [`Control::read`], but converts an older layout. The caller holds [`lock`].
+    pub fn open(directory: &Path) -> Result<Control, RestoreError> {
+        let mut control = Control::read(directory)?;
+        if control.needs_conversion(directory) {
+            let sections = control.sections().clone();
+            migrations::convert(directory, &sections, || control.write(directory))?;
         }
+        Ok(control)
+    }
+
+    /// Whether the directory from which this was read has an older layout, or lacks its barrier.
+    pub fn needs_conversion(&self, directory: &Path) -> bool {
+        let is_current = self.is_consolidated && barrier::exists(directory);
+        migrations::has_separate_files(directory) || !is_current && directory.join(CONTROL).exists()
+    }
+
+    pub fn sections(&mut self) -> &mut Sections {
+        self.sections.get_or_insert_default()
+    }
+
+    pub fn write(&mut self, directory: &Path) -> Result<(), RestoreError> {
+        self.is_consolidated = true;
+        let role = self.sections().role.clone();
+        write_synced(&directory.join(CONTROL), &document::encode(FORMAT, self))?;
+        barrier::write(directory, role.as_ref())
     }
 
     /// Whether a replacement is decided, but not complete.
@@ -117,70 +147,26 @@ pub(crate) fn lock(directory: &Path) -> Result<Option<File>, RestoreError> {
     }
 }
 
-/// Reads one section.
-pub(crate) fn read<T: SeparateFile>(
-    directory: &Path,
-    field: Field<T>,
-) -> Result<Option<T>, RestoreError> {
-    // In this order, a concurrent consolidation cannot hide the section.
-    let separate = released::read(directory);
-    match Control::read(directory)?.sections {
-        Some(mut sections) => Ok(field(&mut sections).take()),
-        None => separate,
+/// Changes the control file durably, unless `change` leaves it as it is.
+pub(crate) fn update(directory: &Path, change: impl FnOnce(&mut Control)) -> Result<(), RestoreError> {
+    let _lock = lock(directory)?;
+    let before = Control::open(directory)?;
+    let mut control = before.clone();
+    change(&mut control);
+    match control == before {
+        true => Ok(()),
+        false => control.write(directory),
     }
+}
+
+/// Reads one section.
+pub(crate) fn read<T>(directory: &Path, field: Field<T>) -> Result<Option<T>, RestoreError> {
+    Ok(field(&mut Sections::read(directory)?).take())
 }
 
 /// Replaces or removes one section durably.
-pub(crate) fn write<T: SeparateFile>(
-    directory: &Path,
-    field: Field<T>,
-    value: Option<T>,
-) -> Result<(), RestoreError> {
-    let _lock = lock(directory)?;
-    let mut control = Control::read(directory)?;
-    let Some(sections) = &mut control.sections else {
-        return released::write(directory, value.as_ref());
-    };
-    *field(sections) = value;
-    let role = sections.role.clone();
-    control.write(directory)?;
-    released::write_barrier(directory, role.as_ref())
-}
-
-/// Locks out earlier releases, and returns the sections for the control file.
-pub(crate) fn import(directory: &Path) -> Result<Sections, RestoreError> {
-    let sections = Sections::read(directory)?;
-    released::write_barrier(directory, sections.role.as_ref())?;
-    Ok(sections)
-}
-
-/// Returns a directory without pending changes to the layout that earlier releases open.
-pub(crate) fn export(directory: &Path, mut control: Control) -> Result<(), RestoreError> {
-    if let Some(sections) = control.sections.take() {
-        released::write_barrier(directory, sections.role.as_ref())?;
-        released::write_all_but_role(directory, &sections)?;
-        control.is_consolidated = false;
-        control.write(directory)?;
-    }
-    released::write(directory, released::read::<Role>(directory)?.as_ref())
-}
-
-/// Whether the configuration holds a feature level whose releases do not read the control file.
-pub fn is_rollback_expected(config: &BrokerConfig) -> bool {
-    let held = config.cluster.max_feature_level.map(FeatureLevel);
-    held.is_some_and(|level| !level.supports(Feature::ControlFile))
-}
-
-/// Moves all sections into the control file. Earlier releases refuse the directory afterwards.
-pub fn consolidate(directory: &Path) -> Result<(), RestoreError> {
-    let _lock = lock(directory)?;
-    let mut control = Control::read(directory)?;
-    if !control.is_consolidated {
-        control.sections = Some(import(directory)?);
-        control.is_consolidated = true;
-        control.write(directory)?;
-    }
-    released::remove_imported(directory)
+pub(crate) fn write<T>(directory: &Path, field: Field<T>, value: Option<T>) -> Result<(), RestoreError> {
+    update(directory, |control| *field(control.sections()) = value)
 }
 
 /// The broker's copy of the owner of its backup store; `None` if it has none that can be read.
@@ -193,20 +179,15 @@ pub fn write_store_owner(directory: &Path, owner: &StoreOwner) -> Result<(), Res
     write(directory, |all| &mut all.store_owner, Some(owner.clone()))
 }
 
-/// The switches in effect; `None` before the directory has had a cluster record.
-pub fn read_switches(directory: &Path) -> Result<Option<Switches>, RestoreError> {
-    Ok(Control::read(directory)?.switches)
+/// The switches in effect.
+pub fn read_switches(directory: &Path) -> Result<Switches, RestoreError> {
+    Ok(Control::read(directory)?.switches.unwrap_or_default())
 }
 
-/// Replaces or removes them durably.
-pub fn write_switches(directory: &Path, switches: Option<Switches>) -> Result<(), RestoreError> {
-    let _lock = lock(directory)?;
-    let mut control = Control::read(directory)?;
-    if control.switches == switches {
-        return Ok(());
-    }
-    control.switches = switches;
-    control.write(directory)
+/// Replaces them durably.
+pub fn write_switches(directory: &Path, switches: Switches) -> Result<(), RestoreError> {
+    let switches = Some(switches).filter(|it| *it != Switches::default());
+    update(directory, |control| control.switches = switches)
 }
 
 /// The stored layout; `None` if the configuration describes the cluster.
@@ -219,13 +200,7 @@ pub fn read_layout(directory: &Path) -> Result<Option<Layout>, RestoreError> {
 
 /// Replaces or removes it durably.
 pub fn write_layout(directory: &Path, layout: Option<&Layout>) -> Result<(), RestoreError> {
-    let _lock = lock(directory)?;
-    let mut control = Control::read(directory)?;
-    if control.layout.as_ref() == layout {
-        return Ok(());
-    }
-    control.layout = layout.cloned();
-    control.write(directory)
+    update(directory, |control| control.layout = layout.cloned())
 }
 
 /// The system time after its last leap that no other broker has confirmed.
@@ -235,12 +210,7 @@ pub fn read_clock_leap(directory: &Path) -> Result<Option<u64>, RestoreError> {
 
 /// Replaces that time durably.
 pub fn write_clock_leap(directory: &Path, at_ms: u64) -> Result<(), RestoreError> {
-    let _lock = lock(directory)?;
-    Control {
-        clock_leapt_at_ms: Some(at_ms),
-        ..Control::read(directory)?
-    }
-    .write(directory)
+    update(directory, |control| control.clock_leapt_at_ms = Some(at_ms))
 }
 
 /// Whether a directory belongs to a drill.
@@ -250,12 +220,7 @@ pub fn is_drill_data(directory: &Path) -> Result<bool, RestoreError> {
 
 /// Records whether a directory belongs to a drill.
 pub fn set_drill_data(directory: &Path, is_drill: bool) -> Result<(), RestoreError> {
-    let _lock = lock(directory)?;
-    Control {
-        is_drill,
-        ..Control::read(directory)?
-    }
-    .write(directory)
+    update(directory, |control| control.is_drill = is_drill)
 }
 
 /// Differs between a directory in which a broker has run and its file-level copies. Block-level
@@ -284,11 +249,5 @@ pub(crate) fn record_start(directory: &Path, before: &Control) -> Result<(), Res
 
 /// Records that a directory, which may be a copy, has caught up with its cluster.
 pub fn record_fingerprint(directory: &Path) -> Result<(), RestoreError> {
-    let _lock = lock(directory)?;
-    let (mut control, fingerprint) = (Control::read(directory)?, fingerprint(directory));
-    if control.fingerprint == fingerprint {
-        return Ok(());
-    }
-    control.fingerprint = fingerprint;
-    control.write(directory)
+    update(directory, |control| control.fingerprint = fingerprint(directory))
 }

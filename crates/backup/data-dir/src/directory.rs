@@ -15,7 +15,6 @@
 //! partitions/{p}.indexed how far the index has read partition p
 //! partitions/{p}.index/  an index that came with its content, until the partition takes it
 //! partitions/{p}.chunks/ what has come of another replica's content, while this one is given it
-//! exporting              PAUSED or SOFT_PAUSED while exporting is paused, below feature level 4
 //! restore-marker.json    a copy of the role, which keeps earlier releases out
 //! standby/               the stores of a standby
 //! set-aside/             data from before it became one
@@ -30,17 +29,15 @@ use std::collections::BTreeSet;
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use skep_backup::RestoreError;
-use skep_config::BrokerConfig;
 use skep_system::clock::now_ms;
 use tracing::{info, warn};
 
 use crate::control::{self, Control, fingerprint};
 use crate::error::OpenError;
 use crate::files::remove_synced;
-use crate::hold::LOCK_TIMEOUT;
+use crate::hold::{LOCK_TIMEOUT, lock_within};
 use crate::target::IN_PROGRESS;
 use crate::{BROKER_LOCK, DataDirState, Hold, RestoreMarker, inspect_data_dir};
 
@@ -115,11 +112,6 @@ impl DataDir {
     /// Whether its [`fingerprint`] differs from the recorded one.
     pub fn is_copy(&self) -> bool {
         self.is_copy
-    }
-
-    /// Its path, unless it must keep the layout of earlier releases.
-    pub fn upgradable_path(&self, config: &BrokerConfig) -> Option<PathBuf> {
-        (!control::is_rollback_expected(config)).then(|| self.path.clone())
     }
 
     /// The path of the directory.
@@ -221,7 +213,7 @@ impl DataDir {
         self.partition(partition).with_extension("chunks")
     }
 
-    /// An exporter's position below feature level 4. Its checkpoint has another extension.
+    /// The path from which an exporter's checkpoint differs in its extension.
     pub fn export_position(&self, partition: u32, exporter: &str) -> PathBuf {
         export_position(&self.path, partition, exporter)
     }
@@ -267,19 +259,6 @@ fn restored(path: &Path) -> Result<Option<RestoreMarker>, OpenError> {
         )),
         DataDirState::Restored(marker) => Ok(Some(marker)),
         DataDirState::Empty | DataDirState::Occupied { .. } => Ok(None),
-    }
-}
-
-/// Locks the file; waits a moment for a process that is about to end.
-pub fn lock_within(lock: &File, time_limit: Duration) -> Result<(), TryLockError> {
-    let end = Instant::now() + time_limit;
-    loop {
-        match lock.try_lock() {
-            Err(TryLockError::WouldBlock) if Instant::now() < end => {
-                std::thread::sleep(Duration::from_millis(20))
-            }
-            result => return result,
-        }
     }
 }
 

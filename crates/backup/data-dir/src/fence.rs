@@ -28,34 +28,3 @@ impl FenceRecord {
         control::write(directory, |all| &mut all.fence, Some(*self))
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::released::SeparateFile;
-
-    #[test]
-    fn fence_of_version_1_is_read_and_damage_is_an_error() {
-        let golden = concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/../../../testdata/golden/fence-v1.json"
-        );
-        let record = FenceRecord {
-            revision: 7,
-            is_lifted: false,
-        };
-        if std::env::var_os("UPDATE_GOLDEN").is_some() {
-            std::fs::write(golden, record.to_bytes()).unwrap();
-        }
-        let (text, directory) = (
-            std::fs::read_to_string(golden).unwrap(),
-            tempfile::tempdir().unwrap(),
-        );
-        let read = |text: &str| {
-            std::fs::write(directory.path().join(FenceRecord::NAME), text).unwrap();
-            FenceRecord::read(directory.path()).ok()
-        };
-        assert_eq!(read(&text), Some(record));
-        assert_eq!(read(&text.replace("false", "true")), None);
-    }
-}

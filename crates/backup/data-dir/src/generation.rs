@@ -1,7 +1,7 @@
 //! Replaces the current generation of a data directory. Restore, undo, promotion, adoption and
 //! reset differ only in the [`Replacement`] that they plan.
 //!
-//! A primary's current generation is at the root, where operators and earlier releases expect it.
+//! A primary's current generation is at the root, where operators expect it.
 //!
 //! # Invariants
 //! - One write of the control file commits a replacement: it has the new sections, and the renames
@@ -12,6 +12,7 @@
 #[cfg(test)]
 mod tests;
 
+use std::fs::TryLockError;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
@@ -21,10 +22,10 @@ use tracing::warn;
 
 use crate::control::{self, CONTROL, Control};
 use crate::files::{create_synced, disk, move_synced, names, remove_synced};
-use crate::hold::LOCK_TIMEOUT;
+use crate::hold::{LOCK_TIMEOUT, lock_within};
 use crate::marker::Role;
 use crate::sections::{Reset, Sections, Step, Volume};
-use crate::{DataDirState, Hold, IdentityFile, KeptIdentity, inspect_data_dir, released};
+use crate::{BROKER_LOCK, DataDirState, Hold, IdentityFile, KeptIdentity, barrier, inspect_data_dir};
 
 /// The generation that an in-place restore prepares.
 pub(crate) const NEXT: &str = "next-restore";
@@ -74,10 +75,9 @@ impl Places {
     /// Commits and completes a replacement. The caller holds the directory, and no partition runs.
     pub(crate) fn replace(&self, replacement: Replacement) -> Result<(), RestoreError> {
         let _lock = control::lock(&self.data)?;
-        let mut control = Control::read(&self.data)?;
-        control::import(&self.data)?;
+        let mut control = Control::open(&self.data)?;
         control.generation = replacement.generation;
-        control.sections = Some(replacement.sections);
+        *control.sections() = replacement.sections;
         control.reset = None;
         control.pending = vec![replacement.retire, replacement.install];
         control.pending.retain(|phase| !phase.is_empty());
@@ -86,19 +86,12 @@ impl Places {
     }
 
     fn finish(&self, mut control: Control) -> Result<(), RestoreError> {
-        if let Some(sections) = &control.sections {
-            released::write_barrier(&self.data, sections.role.as_ref())?;
-        }
+        barrier::write(&self.data, control.sections().role.as_ref())?;
         while !control.pending.is_empty() {
             for step in control.pending.remove(0) {
                 self.run(&step)?;
             }
             control.write(&self.data)?;
-        }
-        if !control.is_consolidated
-            && let Err(error) = control::export(&self.data, control)
-        {
-            warn!(%error, "earlier releases cannot open the data directory yet; the next start tries again");
         }
         Ok(())
     }
@@ -129,67 +122,60 @@ impl Places {
             Step::Describe(folder, sections) => {
                 let folder = below(folder)?;
                 create_synced(&folder)?;
-                released::describe(&folder, sections)
+                describe(&folder, sections)
             }
         }
     }
 
-    /// Completes a replacement that was interrupted or left to this start. Locks the directory
-    /// only if there is one.
+    /// Converts generations of an older layout, and completes a replacement that was interrupted or
+    /// left to this start. Locks the directory only if there is such work.
     pub fn recover(&self) -> Result<(), RestoreError> {
         if let Err(error) = remove_synced(&self.data.join(DISCARDED)) {
             warn!(%error, "discarded data cannot be deleted");
         }
-        let Some(_hold) = self.hold_if(|control| {
-            control.is_changing() || !control.is_consolidated && released::has_barrier(&self.data)
-        })?
-        else {
-            return Ok(());
-        };
-        let mut control = Control::read(&self.data)?;
-        match control.reset.take() {
-            Some(reset) => self.reset(reset),
-            None => self.finish(control),
-        }
-    }
-
-    /// Like [`Places::recover`], and then reverts a consolidation.
-    pub fn recover_for_rollback(&self) -> Result<(), RestoreError> {
-        self.recover()?;
-        let Some(_hold) = self.hold_if(|control| control.is_consolidated)? else {
-            return Ok(());
-        };
-        self.finish(Control {
-            is_consolidated: false,
-            ..Control::read(&self.data)?
-        })
-    }
-
-    fn hold_if(&self, has_work: impl Fn(&Control) -> bool) -> Result<Option<Hold>, RestoreError> {
         // The broker reports these states when it opens the directory.
-        if matches!(
-            inspect_data_dir(&self.data),
-            Err(_) | Ok(DataDirState::Interrupted)
-        ) || !has_work(&Control::read(&self.data)?)
-        {
-            return Ok(None);
+        if let Err(_) | Ok(DataDirState::Interrupted) = inspect_data_dir(&self.data) {
+            return Ok(());
         }
+        if !Control::read(&self.data)?.is_changing() && unconverted(&self.data).is_empty() {
+            return Ok(());
+        }
+        let _hold = self.hold()?;
+        if Control::read(&self.data)?.is_changing() {
+            let mut control = Control::open(&self.data)?;
+            match control.reset.take() {
+                Some(reset) => self.reset(reset)?,
+                None => self.finish(control)?,
+            }
+        }
+        for generation in unconverted(&self.data) {
+            // The older layout can be read, so a full disk does not prevent the start.
+            if let Err(error) = control::update(&generation, |_| {}) {
+                warn!(%error, "a data directory keeps its older layout; the next start tries again");
+            }
+        }
+        Ok(())
+    }
+
+    fn hold(&self) -> Result<Hold, RestoreError> {
         let in_use = "it is in use by another broker, or by a restore. Stop it, or choose another directory with ZEEBE_BROKER_DATA_DIRECTORY";
+        // Some brokers lock only their file, which is missing until one has run.
+        let is_free = |_: &Hold| {
+            let file = std::fs::File::open(self.data.join(BROKER_LOCK)).ok();
+            file.is_none_or(|file| {
+                !matches!(lock_within(&file, LOCK_TIMEOUT), Err(TryLockError::WouldBlock))
+            })
+        };
         let hold = Hold::take(&self.data, LOCK_TIMEOUT)
-            .and_then(|hold| hold.ok_or_else(|| io::Error::other(in_use)));
-        hold.map(Some)
-            .map_err(disk("lock data directory", &self.data))
+            .and_then(|hold| hold.filter(is_free).ok_or_else(|| io::Error::other(in_use)));
+        hold.map_err(disk("lock data directory", &self.data))
     }
 
     /// Records that the broker continues as an empty primary.
     /// The broker may be running: [`Places::recover`] sets the current generation aside.
     pub fn begin_empty(&self, reset: Reset) -> Result<(), RestoreError> {
         create_synced(&self.data)?;
-        let _lock = control::lock(&self.data)?;
-        let mut control = Control::read(&self.data)?;
-        control.sections = Some(control::import(&self.data)?);
-        control.reset = Some(reset);
-        control.write(&self.data)
+        control::update(&self.data, |control| control.reset = Some(reset))
     }
 
     /// The folders that were set aside with work that the cluster may lack.
@@ -277,6 +263,32 @@ impl Places {
         }
         Ok(steps)
     }
+}
+
+/// The folders of a generation and of those that it has retired, if their layout is an older one.
+fn unconverted(generation: &Path) -> Vec<PathBuf> {
+    // Damage is reported when the generation is needed.
+    let is_older = Control::read(generation).is_ok_and(|it| it.needs_conversion(generation));
+    let mut found = Vec::from_iter(is_older.then(|| generation.to_owned()));
+    for parent in [KEPT, ASIDE].map(|name| generation.join(name)) {
+        let entries = std::fs::read_dir(parent).into_iter().flatten().flatten();
+        let folders = entries.filter(|entry| entry.file_type().is_ok_and(|it| it.is_dir()));
+        found.extend(folders.flat_map(|entry| unconverted(&entry.path())));
+    }
+    found
+}
+
+/// Completes the folder of a retired generation, so that it is a data directory of its own. An
+/// earlier release that was interrupted may have moved some of its sections there already.
+fn describe(folder: &Path, sections: &Sections) -> Result<(), RestoreError> {
+    let (mut control, mut all) = (Control::open(folder)?, sections.clone());
+    let moved = std::mem::take(control.sections());
+    all.role = all.role.or(moved.role);
+    all.owner = all.owner.or(moved.owner);
+    all.store_owner = all.store_owner.or(moved.store_owner);
+    all.fence = all.fence.or(moved.fence);
+    *control.sections() = all;
+    control.write(folder)
 }
 
 /// The steps after which no restore can be completed or undone. Kept generations move to `folder`,

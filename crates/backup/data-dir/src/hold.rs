@@ -62,6 +62,19 @@ impl Hold {
     }
 }
 
+/// Locks the file; waits a moment for a process that is about to end.
+pub fn lock_within(lock: &File, time_limit: Duration) -> Result<(), TryLockError> {
+    let end = Instant::now() + time_limit;
+    loop {
+        match lock.try_lock() {
+            Err(TryLockError::WouldBlock) if Instant::now() < end => {
+                std::thread::sleep(PAUSE)
+            }
+            result => return result,
+        }
+    }
+}
+
 /// Whether an open file is still the one at this path.
 ///
 /// # Errors

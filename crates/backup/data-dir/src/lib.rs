@@ -1,6 +1,7 @@
 //! A broker's data directory: its layout, its owner, and how a restore replaces its content.
 
 mod activation;
+mod barrier;
 mod control;
 mod decisions;
 mod directory;
@@ -12,9 +13,9 @@ mod hold;
 mod identity;
 mod layout;
 mod marker;
+mod migrations;
 mod owner;
 pub mod ownership;
-mod released;
 mod sections;
 mod standby;
 mod switch;
@@ -22,17 +23,17 @@ mod target;
 
 pub use activation::Activation;
 pub use control::{
-    consolidate, fingerprint, is_drill_data, is_rollback_expected, read_clock_leap, read_layout,
+    fingerprint, is_drill_data, read_clock_leap, read_layout,
     read_store_owner, read_switches, record_fingerprint, set_drill_data, write_clock_leap,
     write_layout, write_store_owner, write_switches,
 };
 pub use decisions::{AtStart, Census, Promise};
-pub use directory::{DataDir, export_position, given_index, lock_within, partition_directory};
+pub use directory::{DataDir, export_position, given_index, partition_directory};
 pub use error::{OpenError, OwnerError};
 pub use fence::FenceRecord;
 pub use files::bytes_below;
 pub use generation::Places;
-pub use hold::{BROKER_LOCK, Hold, is_at};
+pub use hold::{BROKER_LOCK, Hold, is_at, lock_within};
 pub use identity::{AdminRequest, AdminResponse, IdentityFile, KeptIdentity};
 pub use layout::{starting_layout, store_layout};
 pub use marker::{Adopted, Incarnation, RestoreMarker, RoleChange, StandbyRecord};

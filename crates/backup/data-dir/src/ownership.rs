@@ -3,8 +3,8 @@
 //! **Invariant**: a partition never starts empty if the directory shows that it had content, or
 //! that it belongs to another node or to a cluster of another shape.
 //!
-//! The directory records its owner (`owner.json`). For directories of earlier releases without this
-//! file, the content decides: partitions that this broker should not have, partitions that are
+//! The directory records its owner. For a directory without one, such as that of an early
+//! release, the content decides: partitions that this broker should not have, partitions that are
 //! missing, and the restore that it comes from.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -215,16 +215,6 @@ impl Ownership {
         new.write(&self.directory)?;
         *self.owner() = new;
         Ok(())
-    }
-
-    /// Records another broker's directory, unless the cluster record does.
-    pub fn note_other(&self, node: u32, directory: String) {
-        let _writing = self.writing();
-        let mut owner = self.owner();
-        if owner.record.chosen.is_none() && owner.others.get(&node) != Some(&directory) {
-            owner.others.insert(node, directory);
-            self.save(&owner);
-        }
     }
 
     fn note(

@@ -42,7 +42,7 @@ pub(crate) enum Volume {
 }
 
 /// A durable step of a replacement. A missing source means that it is done.
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum Step {
     Move(Volume, PathBuf, PathBuf),
@@ -52,7 +52,7 @@ pub(crate) enum Step {
 }
 
 /// The decision to continue with an empty generation.
-#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Reset {
     /// The key of its backup store.

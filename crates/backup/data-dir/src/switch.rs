@@ -226,27 +226,3 @@ fn incarnation_of(folder: &Path) -> Result<Option<Incarnation>, RestoreError> {
         DataDirState::Empty | DataDirState::Interrupted | DataDirState::Standby(_) => None,
     })
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::released::SeparateFile;
-
-    /// The file is never changed; a new version gets its own.
-    #[test]
-    fn switch_that_an_earlier_release_wrote_is_read() {
-        let golden = include_bytes!("../../../../testdata/golden/in-place-restore-v1.json");
-        let bytes: [u8; 16] = std::array::from_fn(|index| index as u8);
-        let wanted = Switch {
-            id: "20261218T140307Z".to_owned(),
-            stage: Stage::Placed,
-            incarnation: Incarnation(bytes),
-            decided_by: 2,
-            undone: Some("20261218T130000Z".to_owned()),
-            takes_store: true,
-        };
-        assert_eq!(wanted.to_bytes(), golden.as_slice());
-        let read = Switch::parse(golden, PathBuf::new()).unwrap();
-        assert_eq!(read, Some(wanted));
-    }
-}

@@ -36,12 +36,12 @@ use serde::{Deserialize, Serialize};
 use skep_backup::document::Format;
 use skep_backup::{BackupId, RestoreError, RestorePoint, document};
 
+use crate::barrier::MARKER;
 use crate::control::{self, CONTROL};
 use crate::files::{disk, names, remove_file, remove_synced, sync_dir, sync_tree};
 use crate::generation::{Places, Replacement};
 use crate::hold::{Hold, is_at};
 use crate::marker::{RestoreMarker, Role, StandbyRecord};
-use crate::released::MARKER;
 use crate::sections::{Sections, Step, Volume};
 
 pub(crate) const IN_PROGRESS: &str = "restore-in-progress.json";
@@ -121,7 +121,8 @@ pub fn inspect_data_dir(path: &Path) -> Result<DataDirState, RestoreError> {
         .iter()
         .map(|entry| entry.file_name().to_string_lossy().into_owned());
     // A standby that was killed while it wrote its first record leaves the temporary file.
-    let is_relevant = |name: &String| name != IGNORED && name.strip_suffix(".tmp") != Some(MARKER);
+    let is_temporary = |name: &str| matches!(name.strip_suffix(".tmp"), Some(CONTROL | MARKER));
+    let is_relevant = |name: &String| name != IGNORED && !is_temporary(name);
     let mut names: Vec<String> = names.filter(is_relevant).collect();
     names.sort();
     Ok(match names.into_iter().next() {

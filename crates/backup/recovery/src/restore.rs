@@ -29,7 +29,7 @@ use skep_data_dir::{
     is_to_be_filled,
 };
 use skep_partition::Bookkeeping;
-use skep_protocol::{CutId, Feature};
+use skep_protocol::{CutId, FeatureLevel};
 use skep_system::clock::now_ms;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
@@ -218,7 +218,7 @@ pub async fn restore(
         layout: found.layout(config),
         layout_difference: found.chosen.difference.clone(),
         predates_documents: (found.backup.cluster.partitions.iter())
-            .all(|one| one.identity.state_version < Feature::ReplicatedDocuments.level().0),
+            .all(|one| one.identity.state_version < FeatureLevel::V3.0),
     };
     if !is_to_be_filled(directory, found.point, nonce)? {
         return Ok(restored(already(directory)));

@@ -198,10 +198,6 @@ pub type Directives = BTreeMap<String, Directive>;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct BrokerExporters {
-    /// Its directives.
-    pub directives: Directives,
-    /// Whether they are durable.
-    pub is_stored: bool,
     /// Its exporters, with the partitions that it leads.
     pub exporters: Vec<ExporterReport>,
 }

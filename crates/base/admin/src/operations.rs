@@ -259,7 +259,7 @@ operations! {
     }) -> exporters::ExporterChanged;
     /// Gets this broker's directives for exporters.
     Read get_exporter_directives(GetExporterDirectives {}) -> exporters::Directives;
-    /// Merges directives into this broker's. Only brokers send this.
+    /// Gets this broker's exporters, for another broker. Release 0.3.0 requires the empty field.
     Write sync_exporters(SyncExporters { directives: exporters::Directives }) -> exporters::BrokerExporters;
     /// Deletes all data of a cluster in test mode, and returns the id of the purge. A large purge
     /// continues after the response.

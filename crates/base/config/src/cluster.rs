@@ -5,6 +5,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use skep_protocol::FeatureLevel;
+
 use crate::authentication::has_sign_in;
 use crate::layout::{CurrentLayout, Layout};
 use crate::membership::{Role, SECRET};
@@ -133,7 +135,7 @@ impl ClusterConfig {
             layout: CurrentLayout::new(configured.clone()),
             configured,
             zone: source.optional_text("zeebe.broker.cluster.zone")?,
-            internal: internal(source, size)?,
+            internal: Some(internal(source, size)?),
             kept_entries_max: kept_entries_max(source)?,
             elections: elections(source)?,
             max_feature_level: max_feature_level(source)?,
@@ -188,13 +190,19 @@ fn elections(source: &Source) -> Result<ElectionConfig, ConfigError> {
     Ok(ElectionConfig { heartbeat, timeout })
 }
 
-/// Level 1 cannot be held: no data records the difference between levels 1 and 2.
 pub(crate) fn max_feature_level(source: &Source) -> Result<Option<u32>, ConfigError> {
-    let key = "zeebe.broker.cluster.maxFeatureLevel";
-    Ok(match source.given(key)? {
-        Some(_) => Some(source.number(key, 2, u32::MAX.into())? as u32),
-        None => None,
-    })
+    let (key, minimum) = ("zeebe.broker.cluster.maxFeatureLevel", FeatureLevel::MINIMUM);
+    let Some(given) = source.given(key)? else {
+        return Ok(None);
+    };
+    let level = source.number(key, 0, u32::MAX.into())? as u32;
+    if level < minimum.0 {
+        let expected = format!(
+            "at least {minimum}, the lowest level that this version writes. To leave a lower level, take a backup, stop all brokers, and start them with {minimum} or without the setting; only that backup can then be used with the older version"
+        );
+        return Err(source.wrong(key, &given, &expected));
+    }
+    Ok(Some(level))
 }
 
 /// 0 means that only the size of the log is limited.
@@ -206,7 +214,7 @@ fn kept_entries_max(source: &Source) -> Result<u64, ConfigError> {
     })
 }
 
-fn internal(source: &Source, size: u32) -> Result<Option<InternalConfig>, ConfigError> {
+fn internal(source: &Source, size: u32) -> Result<InternalConfig, ConfigError> {
     let port_key = "zeebe.broker.network.internalApi.advertisedPort";
     let advertised_port = match source.given(port_key)? {
         Some(_) => Some(source.number(port_key, 1, 65_535)? as u16),
@@ -225,11 +233,7 @@ fn internal(source: &Source, size: u32) -> Result<Option<InternalConfig>, Config
         Some(host) => host,
         None => source.text("zeebe.broker.network.advertisedHost")?,
     };
-    let tls = match TlsConfig::from_source(source, &TlsKeys::of_zeebe("zeebe.broker.network")) {
-        // Earlier releases did not read these settings. The port never opens without them.
-        Err(_) if !expects_others && contacts.is_empty() => return Ok(None),
-        tls => tls?,
-    };
+    let tls = TlsConfig::from_source(source, &TlsKeys::of_zeebe("zeebe.broker.network"))?;
     let membership = MembershipConfig::from_source(source, Role::Broker, tls)?;
     let port_key = "zeebe.broker.network.internalApi.port";
     let mut config = InternalConfig {
@@ -246,7 +250,7 @@ fn internal(source: &Source, size: u32) -> Result<Option<InternalConfig>, Config
     } else if !config.membership.is_decided() && listen::configured(source, &HOSTS)?.is_none() {
         config.refusal = unreachable(&config);
     }
-    Ok(Some(config))
+    Ok(config)
 }
 
 /// Why other nodes cannot be expected to reach a port that is on loopback only by default.

@@ -141,7 +141,7 @@ const BEFORE_BACKUPS: &[Property] = &[
     key(
         "zeebe.broker.cluster.maxFeatureLevel",
         "",
-        "Highest feature level that the cluster may rise to, at least 2. Set it to the current level before an upgrade to keep a rollback possible. By default the level rises when all brokers are upgraded. docs/guides/upgrade.md explains it.",
+        "Highest feature level that the cluster may rise to, at least 5. Set it to the current level before an upgrade to keep a rollback possible. By default the level rises when all brokers are upgraded. docs/guides/upgrade.md explains it.",
     ),
     key(
         "zeebe.broker.cluster.zone",

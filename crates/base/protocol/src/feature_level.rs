@@ -27,12 +27,14 @@ impl FeatureLevel {
     pub const V5: FeatureLevel = FeatureLevel(5);
     /// Release 0.4.0.
     pub const V6: FeatureLevel = FeatureLevel(6);
+    /// The lowest level at which this program evaluates and writes, and that a peer must allow.
+    pub const MINIMUM: FeatureLevel = FeatureLevel::V5;
     /// The level of the last release. Nothing may be added to it or to a lower one.
     pub const RELEASED: FeatureLevel = FeatureLevel::V5;
     /// The highest level that this program supports.
     pub const LATEST: FeatureLevel = FeatureLevel::V6;
-    /// The level of a partition that has recorded none. Levels up to this one are never recorded,
-    /// because their releases could not read the record.
+    /// The level of a partition that has recorded none: it is new, or release 0.1.1 or an earlier
+    /// one wrote it.
     pub const UNRECORDED: FeatureLevel = FeatureLevel::V2;
 
     /// The value of [`FEATURE_LEVEL_KEY`].

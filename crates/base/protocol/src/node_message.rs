@@ -1,16 +1,14 @@
 //! Messages between nodes (docs/internals/formats/node-message.md).
 
 mod checked;
-mod features;
 mod job_wait;
-mod status;
 mod tagged_status;
+mod untagged_status;
 
 use prost::Message as _;
 
 pub use self::checked::CheckedRequest;
 pub use self::job_wait::{JobWait, JobsFound};
-pub use self::status::SiteRole;
 pub use self::tagged_status::ExporterCheckpoint;
 use crate::command::{generation, put_generation};
 use crate::preview::Preview;
@@ -32,8 +30,6 @@ pub enum NodeMessage {
     },
     /// The node's status, sent regularly and after every change.
     Status(NodeStatus),
-    /// The same with tagged fields; it needs [`Feature::TaggedNodeStatus`](crate::Feature).
-    TaggedStatus(NodeStatus),
     /// A partition that had no activatable jobs of a type now has some.
     JobsAvailable {
         /// The partition.
@@ -61,16 +57,28 @@ pub struct NodeStatus {
     pub replicas: Vec<ReplicaStatus>,
     /// Known addresses of brokers.
     pub addresses: Vec<String>,
-    /// Progress of its log archives and, below feature level 4, of its exporters.
+    /// Progress of its log archives. Release 0.3.0 adds its exporters until it has a cluster record.
     pub exporters: Vec<ExporterStatus>,
-    /// Checkpoints of its exporters. Only the tagged form has them.
+    /// Checkpoints of its exporters.
     pub checkpoints: Vec<ExporterCheckpoint>,
     /// Number of partitions that messages are spread over, if the cluster has more; else 0.
     pub message_partitions: u32,
-    /// Its feature levels; `None` if its release reports none.
+    /// Its feature levels; `None` from a release that is too old to be a peer.
     pub features: Option<FeatureStatus>,
-    /// The role of its site. It is sent only together with `features`.
+    /// The role of its site.
     pub site: SiteRole,
+}
+
+/// Whether a cluster takes commands, ordered from most to least active.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum SiteRole {
+    /// It takes commands.
+    #[default]
+    Primary = 0,
+    /// It was the primary, and another site may be active now.
+    Fenced = 1,
+    /// It follows the log archive of another site.
+    Standby = 2,
 }
 
 /// Durable progress of an exporter on a partition.
@@ -333,14 +341,7 @@ impl NodeMessage {
                 put_bytes(&mut out, &envelope.encode());
                 out
             }
-            NodeMessage::Status(status) => {
-                let mut out = begin(1);
-                status.encode(&mut out);
-                out
-            }
-            NodeMessage::TaggedStatus(status) => {
-                [begin(16), tagged_status::encode(status)].concat()
-            }
+            NodeMessage::Status(status) => [begin(16), tagged_status::encode(status)].concat(),
             NodeMessage::JobsAvailable {
                 partition,
                 job_type,
@@ -370,7 +371,7 @@ impl NodeMessage {
                 target: partition(reader)?,
                 envelope: Envelope::decode(reader.bytes("envelope")?)?,
             },
-            1 => NodeMessage::Status(NodeStatus::decode(reader)?),
+            1 => NodeMessage::Status(untagged_status::decode(reader)?),
             kind @ (2 | 5) => NodeMessage::JobsAvailable {
                 partition: partition(reader)?,
                 job_type: text(reader, "job type")?,
@@ -380,7 +381,7 @@ impl NodeMessage {
                 },
             },
             4 => NodeMessage::WithdrawWait(reader.varint("wait id")?),
-            16 => return tagged_status::decode(reader.rest()).map(NodeMessage::TaggedStatus),
+            16 => return tagged_status::decode(reader.rest()).map(NodeMessage::Status),
             kind => return Err(unknown("node message kind", kind)),
         };
         all_read(reader, message)

@@ -7,7 +7,6 @@
 
 mod document;
 mod file;
-pub mod level3;
 mod publisher;
 mod store;
 

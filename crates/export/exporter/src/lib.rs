@@ -33,6 +33,7 @@ mod json;
 pub mod limits;
 mod lineage;
 mod log;
+pub mod migrations;
 mod monitor;
 mod position;
 mod reconnect;
@@ -46,7 +47,7 @@ pub mod thread;
 mod worker;
 
 pub use checkpoint::{
-    Checkpoint, CheckpointStore, Publisher, ReplayProgress, StoredCheckpoint, Tenure, level3,
+    Checkpoint, CheckpointStore, Publisher, ReplayProgress, StoredCheckpoint, Tenure,
 };
 pub use counts::Counted;
 pub use decision::{

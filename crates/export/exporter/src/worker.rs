@@ -34,7 +34,7 @@ pub struct Source {
     pub log: Box<dyn CommittedLog>,
     /// Where an exporter without a stored position starts: the progress of the partition's store.
     pub begin: Progress,
-    /// Path of the position of feature level 3. The checkpoint's differs in its extension.
+    /// Path of a local consumer's position. An exporter's checkpoint differs in its extension.
     pub position: PathBuf,
 }
 

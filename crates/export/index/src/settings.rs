@@ -1,7 +1,7 @@
 //! What can be set.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -42,8 +42,8 @@ pub struct Settings {
     pub partition: u32,
     /// Says whether the time can be trusted for retention.
     pub clock: Arc<ClusterClock>,
-    /// Whether the feature level allows segments.
-    pub seals: Arc<AtomicBool>,
+    /// Whether its upkeep seals history into segments, as that of a broker's indexes does.
+    pub seals: bool,
 }
 
 /// The live bytes of a broker's indexes, by partition.
@@ -111,7 +111,7 @@ impl Settings {
             sizes: Arc::default(),
             partition: 0,
             clock: Arc::default(),
-            seals: Arc::default(),
+            seals: true,
             memory_bytes: share(limits::MEMORY_BYTES),
             cache_bytes: share(limits::CACHE_BYTES),
         }
@@ -131,7 +131,7 @@ impl Default for Settings {
             sizes: Arc::default(),
             partition: 0,
             clock: Arc::default(),
-            seals: Arc::default(),
+            seals: false,
         }
     }
 }

@@ -116,7 +116,7 @@ impl Agenda {
     /// Begins a round.
     pub fn round(&mut self, shared: &Shared, now: i64) {
         // The layout depends on all segments.
-        let seals = shared.settings.seals.load(Ordering::Relaxed) && !shared.lock().is_restoring();
+        let seals = shared.settings.seals && !shared.lock().is_restoring();
         self.plan_at = seals.then_some(now);
         self.planned = SEGMENT_WEIGHT;
         self.rounds_until_erasure = self.rounds_until_erasure.saturating_sub(1);

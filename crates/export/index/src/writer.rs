@@ -59,15 +59,6 @@ impl IndexWriter {
         state.rows.set_changed(true);
     }
 
-    /// Lets it seal history, once the feature level allows that.
-    pub fn allow_segments(&self) {
-        self.storage
-            .shared
-            .settings
-            .seals
-            .store(true, std::sync::atomic::Ordering::Relaxed);
-    }
-
     /// Whether it needs [`IndexWriter::backfill`].
     pub fn needs_backfill(&self) -> bool {
         self.storage.shared.lock().coverage.lacks_waits

@@ -513,10 +513,6 @@ fn open_log(config: &BrokerConfig, data: &DataDir) -> Result<LogStore, BrokerErr
         ..LogOptions::default()
     };
     let (log, report) = LogStore::open(Arc::new(RealFiles), &data.log(), options)?;
-    // Otherwise the feature level decides.
-    if config.cluster.size() == 1 {
-        log.allow_large_entries();
-    }
     debug!(
         segments = report.segments,
         batches = report.batches,
@@ -642,7 +638,7 @@ fn maintain_store(
     let [keeping, reading, monitoring] = scheduler::start(node, kept, stopped);
 
     let collecting = collect_now_and_then(Arc::clone(node), store.blobs.clone(), stopped.clone());
-    let (router, allow_unencrypted) = (node.router.clone(), config.backup.allow_unencrypted);
+    let allow_unencrypted = config.backup.allow_unencrypted;
     let membership = Arc::clone(&node.membership);
     let (record, id, configured) = (
         Arc::clone(&node.record),
@@ -653,8 +649,7 @@ fn maintain_store(
         membership.released().await;
         let checking = async {
             look_after(store.clone()).await;
-            let level = || router.view.feature_level();
-            watch_encryption(store.clone(), allow_unencrypted, level).await;
+            watch_encryption(store.clone(), allow_unencrypted).await;
         };
         // Backups do not wait for the check, so neither may their layout.
         let layouts = record_layouts(&store, id, configured, || record.layout_to_store());

@@ -99,17 +99,11 @@ pub async fn listen_to_nodes(
         return Ok(None);
     };
     let layout = config.cluster.layout();
-    if internal.expects_others || layout.brokers != [config.node_id].into() {
-        return bind(internal, network).await.map(Some);
-    }
-    if internal.contacts.is_empty() && layout.version == 0 {
+    let is_alone = !internal.expects_others && layout.brokers == [config.node_id].into();
+    if is_alone && internal.contacts.is_empty() && layout.version == 0 {
         return Ok(None);
     }
-    // Earlier releases left the port of a single broker closed, so it may be taken.
-    let bound = bind(internal, network).await;
-    Ok(bound
-        .inspect_err(|error| warn!(%error, "no other broker can join this one"))
-        .ok())
+    bind(internal, network).await.map(Some)
 }
 
 async fn bind(

@@ -1,6 +1,5 @@
 //! Executes the effects of a replica on this node.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
@@ -17,7 +16,7 @@ use skep_partition::{
 };
 use skep_protocol::values::JobBatch;
 use skep_protocol::{
-    CheckpointId, Envelope, Epoch, Feature, FeatureLevel, Fence, PartitionId, RequestId, Response,
+    CheckpointId, Envelope, Epoch, FeatureLevel, Fence, PartitionId, RequestId, Response,
     Tenant,
 };
 use skep_state::{FlushTicket, StateError};
@@ -33,10 +32,6 @@ pub struct NodeEffects {
     pub runtime: tokio::runtime::Handle,
     /// Writes frozen layers to the store.
     pub write_back: Arc<WriteBack>,
-    /// The data directory, unless it must keep the layout of earlier releases.
-    pub upgradable_directory: Option<PathBuf>,
-    /// The node's log.
-    pub log: skep_log::LogStore,
     /// The partition's store.
     pub store: Arc<dyn Compact>,
     /// The node's exporters.
@@ -161,20 +156,6 @@ impl Effects for NodeEffects {
     }
 
     fn feature_level_applied(&mut self, level: FeatureLevel) {
-        if level.supports(Feature::LargeEntries) {
-            self.log.allow_large_entries();
-        }
-        if level.supports(Feature::HistorySegments)
-            && let Some(indexes) = self.router.local.indexes.get()
-        {
-            indexes.allow_segments(self.partition);
-        }
-        if level.supports(Feature::ControlFile)
-            && let Some(directory) = self.upgradable_directory.take()
-            && let Err(error) = skep_data_dir::consolidate(&directory)
-        {
-            tracing::warn!(%error, "the data directory keeps its layout until the next start");
-        }
         self.router.view.feature_level_applied(level);
     }
 

@@ -24,7 +24,7 @@ pub fn open(
     let peers: Peers = Box::new(move || {
         let brokers = router.nodes.brokers().into_iter();
         brokers
-            .map(|id| (id.0, admin_of(&router, id, PEER_TIMEOUT)))
+            .map(|id| admin_of(&router, id, PEER_TIMEOUT))
             .collect()
     });
     Arc::new(ExporterControl::new(

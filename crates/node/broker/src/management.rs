@@ -328,10 +328,6 @@ impl BackupNode for ManagedNode {
         })
     }
 
-    fn feature_level(&self) -> FeatureLevel {
-        self.router.view.feature_level()
-    }
-
     fn first_unreserved(
         &self,
         from: BackupId,

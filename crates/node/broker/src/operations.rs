@@ -10,7 +10,7 @@ use skep_cluster::router::Router;
 use skep_gateway::{LastPurge, Operations};
 use skep_management::{Answered, Asked, Link, remote_admin};
 use skep_protocol::node_message::{ManagementRequest, NodeAnswer, NodeRequest};
-use skep_protocol::{Feature, FeatureLevel, NodeId};
+use skep_protocol::{FeatureLevel, NodeId};
 use skep_transport::RequestError as AskError;
 
 /// The admin services, as the REST API uses them.
@@ -91,13 +91,6 @@ impl Link for NodeLink {
             let text = "No broker is connected to this gateway; its log says what it finds at zeebe.gateway.cluster.initialContactPoints";
             Err(RequestError::NoLeader(text.to_owned()))
         })
-    }
-
-    fn is_upgraded(&self) -> bool {
-        self.router
-            .view
-            .feature_level()
-            .supports(Feature::AdminService)
     }
 }
 

@@ -38,7 +38,6 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 const UNKNOWN: &str = "No partition with a leader has told this node yet which access checks the cluster requires. Try again later";
-const OUTDATED_GATEWAY: &str = "A standalone gateway runs an earlier release. It does not check the tenants of documents, and its management port may accept changes without permissions. Upgrade all standalone gateways";
 const OPTIONAL_SECRET: &str = "Nodes can connect without the cluster secret. Once all brokers and gateways have it, remove zeebe.broker.cluster.trustNetwork";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -183,11 +182,6 @@ impl ProtectionMonitor {
 
     fn problem(&self) -> Option<String> {
         self.refusal()
-            .or_else(|| {
-                self.peers
-                    .has_outdated_gateway()
-                    .then(|| OUTDATED_GATEWAY.to_owned())
-            })
             .or_else(|| {
                 self.own
                     .is_secret_optional

@@ -165,8 +165,6 @@ async fn start_replica(
     let backups = shared.backups.clone();
     let effects = NodeEffects {
         partition: id,
-        upgradable_directory: shared.data.upgradable_path(&shared.config),
-        log: shared.log.clone(),
         router: Arc::clone(&shared.router),
         write_back: Arc::clone(&shared.write_back),
         store: Arc::clone(&store) as Arc<dyn Compact>,
@@ -300,7 +298,6 @@ fn others(shared: &Shared, partition: PartitionId) -> Others {
 fn other_logs(shared: &Shared, partition: PartitionId) -> Arc<dyn OtherReplicas> {
     Arc::new(RemoteLogs {
         others: others(shared, partition),
-        view: Arc::clone(&shared.router.view),
         runtime: tokio::runtime::Handle::current(),
     })
 }
@@ -493,7 +490,7 @@ async fn open_raft(
     events: Arc<dyn ConsensusEvents>,
 ) -> Result<RaftNode, PartitionError> {
     let group = shared.log.group(GroupId(id.0));
-    let peers: Arc<dyn RaftPeers> = Arc::new(Members(Arc::clone(&shared.router.nodes)));
+    let peers: Arc<dyn RaftPeers> = Arc::new(Members { nodes: Arc::clone(&shared.router.nodes), view: Arc::clone(&shared.router.view), transfers: Arc::clone(&shared.transfers) });
     let begun = initialized_file::InitializedFile(shared.data.begun(id.0));
     Ok(RaftNode::open(options, group, &begun, events, peers).await?)
 }

@@ -30,13 +30,8 @@ impl fmt::Debug for StorePeers {
 
 impl StorePeers {
     async fn writer_of(&self, broker: NodeId) -> Result<Option<WriterStatus>, RequestError> {
-        match admin_of(&self.router, broker, TIMEOUT)
-            .call(GetWriter {})
-            .await
-        {
-            Err(RequestError::Unsupported) => Ok(None),
-            answer => answer,
-        }
+        let admin = admin_of(&self.router, broker, TIMEOUT);
+        admin.call(GetWriter {}).await
     }
 
     async fn key_of(&self, broker: NodeId) -> Option<String> {

@@ -30,7 +30,7 @@ const SETTINGS: [(u8, &str); 2] = [
 /// The bit of a node that serves clients without credentials. An operator may choose that for some
 /// nodes, so a difference is only logged.
 const IS_OPEN: u8 = 8;
-/// The bit of a release that checks the tenants of documents and follows the recorded protection.
+/// Always declared: release 0.3.0 reports a gateway without this bit as outdated.
 const FOLLOWS_RECORD: u8 = 32;
 
 /// The checks of this node and of the connected ones.
@@ -64,7 +64,7 @@ pub(crate) fn missing_protection(primary: u8, config: &BrokerConfig) -> Option<S
 
 fn refusal(settings: &str) -> String {
     format!(
-        "the broker refuses the gateway, which checks less or runs an earlier release: start the gateway with the broker's release and {settings}"
+        "the broker refuses the gateway, which checks less: start the gateway with {settings}"
     )
 }
 
@@ -93,13 +93,6 @@ impl AccessChecks {
             .range(..GATEWAY_MIN)
             .fold(0, |all, (_, checks)| all | checks)
             & !(IS_OPEN | FOLLOWS_RECORD)
-    }
-
-    /// Whether a connected gateway declares checks, but makes only those of feature level 3.
-    pub fn has_outdated_gateway(&self) -> bool {
-        self.peers().range(GATEWAY_MIN..).any(|(_, checks)| {
-            checks & (check::AUTHORIZATIONS | check::TENANTS) != 0 && checks & FOLLOWS_RECORD == 0
-        })
     }
 
     /// Why a connected broker refuses this standalone gateway, if one does.
@@ -199,14 +192,10 @@ mod tests {
     }
 
     #[test]
-    fn gateway_of_level_3_is_recognized() {
+    fn only_checks_count_in_the_declaration_of_a_broker() {
         let broker = node(NodeId(0), check::TENANTS);
-        broker.record(GATEWAY_MIN, check::TENANTS);
-        assert!(broker.has_outdated_gateway());
         let current = declared_in(&broker.declaration()).unwrap();
-        broker.record(GATEWAY_MIN, current);
         broker.record(NodeId(1), current);
-        assert!(!broker.has_outdated_gateway());
         assert_eq!(broker.of_brokers(), check::TENANTS);
     }
 

@@ -46,8 +46,6 @@ pub(crate) struct Contact {
     pub heard: Option<Announcement>,
     /// The announcement that it has answered.
     pub told: Option<Rank>,
-    /// Whether its release does not know the request.
-    pub is_outdated: bool,
 }
 
 #[derive(Default)]
@@ -70,7 +68,7 @@ impl State {
 
     /// Whether a node must be told. Members with a record get its changes anyway.
     pub fn is_due(&self, node: NodeId, contact: &Contact) -> bool {
-        let Some(own) = self.own.as_ref().filter(|_| !contact.is_outdated) else {
+        let Some(own) = self.own.as_ref() else {
             return false;
         };
         let has_record = contact.heard.iter().any(|it| it.source == Source::Record);
@@ -121,13 +119,6 @@ impl Layouts {
         contacts.next().map(|(node, _)| *node)
     }
 
-    /// The connected nodes of a release that cannot follow a change.
-    pub(crate) fn outdated(&self) -> Vec<NodeId> {
-        let state = self.0.borrow();
-        let outdated = state.contacts.iter().filter(|(_, it)| it.is_outdated);
-        outdated.map(|(node, _)| *node).collect()
-    }
-
     /// Whether the connected nodes have answered this broker's layout, of at least this version.
     pub(crate) fn is_announced(&self, version: u64) -> bool {
         let state = self.0.borrow();
@@ -141,7 +132,7 @@ impl Layouts {
         let state = self.0.borrow();
         let mut brokers = state.contacts.range(..GATEWAY_MIN);
         let is_later = |it: &Announcement| it.layout.version > layout.version;
-        brokers.all(|(_, it)| it.told.is_some() || it.is_outdated)
+        brokers.all(|(_, it)| it.told.is_some())
             && !state.best_heard().is_some_and(is_later)
     }
 

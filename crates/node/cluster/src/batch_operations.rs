@@ -19,7 +19,7 @@ use skep_protocol::values::{
     BatchOperationType,
 };
 use skep_protocol::{
-    BatchOperationChunkIntent, BatchOperationPartitionLifecycleIntent, Command, Feature,
+    BatchOperationChunkIntent, BatchOperationPartitionLifecycleIntent, Command,
     HistoryDeletionIntent, Key, PartitionId, ResponseResult, Tenant,
 };
 use skep_query::{Answer, Found, Question, Search};
@@ -47,8 +47,6 @@ const QUERY_FAILED: &str = "QUERY_FAILED";
 trait Collecting {
     /// The batch operations without all of their items; none if this node does not lead.
     async fn uncollected(&self) -> Vec<Uncollected>;
-    /// Whether its feature level lets a deletion include dependents.
-    async fn cascades(&self) -> bool;
     /// Whether its history is still being restored.
     fn is_restoring(&self) -> bool;
     /// Asks the partition's index.
@@ -174,7 +172,6 @@ async fn page(
             .filter_map(|item| items::read(&operation.creation, item)),
     );
     if operation.creation.batch_operation_type() == BatchOperationType::DeleteProcessInstance
-        && partition.cascades().await
     {
         let keys = Vec::from_iter(items.iter().map(|it| it.item_key));
         let mut all = match (dependents(&keys, ask).await, &items[..]) {
@@ -320,17 +317,6 @@ impl Collecting for OfPartition<'_> {
 
     async fn execute(&self, command: Command) -> Result<ResponseResult, BrokerError> {
         self.local.execute(self.partition, command).await
-    }
-
-    async fn cascades(&self) -> bool {
-        let Some(replica) = self.local.partitions.get(self.partition) else {
-            return false;
-        };
-        // A replica that does not answer takes no items either.
-        let level = replica
-            .inspect(|replica| replica.bookkeeping.feature_level())
-            .await;
-        level.is_some_and(|it| it.supports(Feature::CascadingDeletion))
     }
 
     async fn pause(&self) {

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use futures::future::{join, join_all};
 use skep_admin::exporters::{
-    BrokerExporters, DesiredState, Directive, Directives, ExporterChange, ExporterChanged,
+    DesiredState, Directive, Directives, ExporterChange, ExporterChanged,
     ExporterProgress, ExporterReport, ExporterStatus, Gap, Replay, ReplayProgress, ReplayState,
     combine,
 };
@@ -30,8 +30,6 @@ use skep_system::shutdown::unless;
 use tokio::sync::Mutex;
 use tracing::info;
 
-use crate::record::level3;
-
 /// How often a broker looks for finished replays.
 const SYNC_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -41,8 +39,8 @@ pub const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 /// A sink's error is cut to this many characters, so that all fit into a node message.
 const ERROR_CHARS_MAX: usize = 1000;
 
-/// The other brokers that are connected, by id.
-pub type Peers = Box<dyn Fn() -> Vec<(u32, Arc<dyn Admin>)> + Send + Sync>;
+/// The other brokers that are connected.
+pub type Peers = Box<dyn Fn() -> Vec<Arc<dyn Admin>> + Send + Sync>;
 
 /// This broker's part in the management of exporters.
 pub struct ExporterControl {
@@ -107,15 +105,10 @@ impl ExporterControl {
             .register
             .set_exporting(phase, now_ms(), time_limit)
             .await;
-        let (mut peers, legacy) = ((self.peers)(), self.register.legacy_brokers());
-        peers.retain(|(broker, _)| legacy.contains(broker));
-        let forward = |(broker, admin)| level3::change_exporting(broker, admin, request.clone());
-        let forwarded = join_all(peers.into_iter().map(forward)).await;
         changed.map_err(|error| RequestError::Failed(format!(
             "The change is in effect on broker {} and spreads from there, but {error}. Then repeat the request",
             self.config.node_id
-        )))?;
-        forwarded.into_iter().collect()
+        )))
     }
 
     /// This broker's exporters, with the partitions that it leads.
@@ -153,17 +146,6 @@ impl ExporterControl {
         exporters
     }
 
-    /// Reports to another broker. Only an earlier release sends directives this way.
-    pub async fn sync(&self, directives: Directives) -> BrokerExporters {
-        let has_directives = !directives.is_empty();
-        self.apply(directives);
-        BrokerExporters {
-            is_stored: !has_directives || self.register.store().await,
-            directives: self.directives(),
-            exporters: self.local(),
-        }
-    }
-
     /// Checks a change, and makes it on all connected brokers.
     pub async fn change(&self, request: ChangeExporter) -> Reply<ExporterChanged> {
         let _changing = self.changing.lock().await;
@@ -190,26 +172,19 @@ impl ExporterControl {
         })
     }
 
-    /// Records the end of replays, and keeps brokers of earlier releases up to date, until `stop`.
+    /// Records the end of replays until `stop`.
     pub async fn run(self: Arc<Self>, stop: impl Future<Output = ()>) {
         unless(stop, self.synchronize()).await;
     }
 
     async fn synchronize(&self) {
-        let mut agreed = None;
         loop {
-            let changed = self.register.changed();
-            let (all, legacy) = (self.directives(), self.register.legacy_brokers());
-            let is_replaying = all.values().any(|one| one.running_replay().is_some());
-            let state = (!all.is_empty() && !legacy.is_empty()).then(|| (legacy.clone(), all));
-            if state == agreed && !is_replaying {
+            let (changed, all) = (self.register.changed(), self.directives());
+            if all.values().all(|one| one.running_replay().is_none()) {
                 changed.await;
                 continue;
             }
-            let confirmed = self.exchange().await.confirmed;
-            if legacy.iter().all(|broker| confirmed.contains(broker)) {
-                agreed = state;
-            }
+            self.exchange().await;
             tokio::time::sleep(SYNC_INTERVAL).await;
         }
     }
@@ -256,24 +231,13 @@ ExporterChange::Replay { .. } if self.config.backup.continuous.is_none() => {
     }
 
     async fn exchange(&self) -> Exchange {
-        let legacy = self.register.legacy_brokers();
-        let calls = (self.peers)().into_iter().map(|(broker, admin)| {
-            let directives = match legacy.contains(&broker) {
-                true => self.directives(),
-                false => Directives::new(),
-            };
-            async move { Some((broker, admin.call(SyncExporters { directives }).await.ok()?)) }
+        let calls = (self.peers)().into_iter().map(|admin| async move {
+            let directives = Directives::new();
+            admin.call(SyncExporters { directives }).await.ok()
         });
-        let (mut confirmed, answers) =
-            join(self.register.flush(PEER_TIMEOUT), join_all(calls)).await;
-        let mut reports = Vec::new();
-        for (broker, answer) in answers.into_iter().flatten() {
-            reports.extend(answer.exporters);
-            if legacy.contains(&broker) {
-                self.apply(answer.directives);
-                confirmed.extend(answer.is_stored.then_some(broker));
-            }
-        }
+        let (confirmed, answers) = join(self.register.flush(PEER_TIMEOUT), join_all(calls)).await;
+        let answers = answers.into_iter().flatten();
+        let mut reports = Vec::from_iter(answers.flat_map(|answer| answer.exporters));
         reports.extend(self.local());
         let mut exporters = combine(reports, self.config.partitions_count());
         for report in &mut exporters {

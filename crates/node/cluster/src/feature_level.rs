@@ -6,24 +6,25 @@
 
 use std::collections::BTreeMap;
 
-use skep_protocol::node_message::NodeStatus;
+use skep_protocol::node_message::{NodeStatus, ReplicaRole};
 use skep_protocol::{FeatureLevel, FeatureStatus, NodeId};
 
-/// The Zeebe version that brokers at [`FeatureLevel::V1`] report.
-const INITIAL_VERSION: &str = "8.6.";
-
-/// The levels of a broker. Releases that report none are told apart by their Zeebe version.
-pub(crate) fn reported_in(status: &NodeStatus) -> FeatureStatus {
-    let level = match status.version.starts_with(INITIAL_VERSION) {
-        true => FeatureLevel::V1,
-        false => FeatureLevel::V2,
-    };
-    status.features.unwrap_or(FeatureStatus {
-        supported: level,
-        allowed: level,
-        committed: FeatureLevel::UNRECORDED,
-        is_new: false,
-    })
+/// Why a broker cannot be the peer of any node of this release, if it cannot.
+pub(crate) fn refusal(broker: NodeId, status: &NodeStatus) -> Option<String> {
+    let minimum = FeatureLevel::MINIMUM;
+    // A broker of release 0.3.0 with another broker's directory allows no level, and runs nothing.
+    let mut replicas = status.replicas.iter();
+    let has_failed = replicas.len() > 0 && replicas.all(|it| it.role == ReplicaRole::Inactive);
+    // `committed` says nothing: it is low until the broker has opened a replica.
+    match status.features.filter(|it| it.supported >= minimum) {
+        None => Some(format!(
+            "broker {broker} runs a release before 0.3.0, from which there is no rolling upgrade. Stop all brokers and upgrade them together, or upgrade to 0.3.0 first"
+        )),
+        Some(FeatureStatus { allowed, .. }) if allowed < minimum && !has_failed => Some(format!(
+            "broker {broker} holds feature level {allowed}, but this release needs level {minimum}. Set zeebe.broker.cluster.maxFeatureLevel={minimum} on all brokers of 0.3.0 and restart them, or stop all brokers and upgrade them together"
+        )),
+        Some(_) => None,
+    }
 }
 
 /// The last report of each broker, including this one and those that have disconnected since.
@@ -31,27 +32,11 @@ pub(crate) fn reported_in(status: &NodeStatus) -> FeatureStatus {
 pub(crate) struct Reports(pub BTreeMap<NodeId, FeatureStatus>);
 
 impl Reports {
-    /// The highest level that any partition is known to have committed.
+    /// The highest level that any partition is known to have committed. Peers raise their
+    /// partitions to it, so it must not anticipate [`FeatureLevel::MINIMUM`].
     pub fn committed(&self) -> FeatureLevel {
         let all = self.0.values().map(|report| report.committed);
         all.fold(FeatureLevel::UNRECORDED, Ord::max)
-    }
-
-    /// The level of the cluster. Until one is recorded, the oldest known broker limits it.
-    pub fn current(&self) -> FeatureLevel {
-        match self.committed() {
-            FeatureLevel::UNRECORDED => {
-                let all = self.0.values().map(|report| report.supported);
-                all.fold(FeatureLevel::UNRECORDED, Ord::min)
-            }
-            committed => committed,
-        }
-    }
-
-    /// The highest level that all known brokers support.
-    pub fn supported(&self) -> FeatureLevel {
-        let oldest = self.0.values().map(|report| report.supported).min();
-        oldest.into_iter().fold(self.current(), Ord::max)
     }
 
     /// The level to which the cluster may rise. `connected` counts the brokers whose

@@ -49,8 +49,7 @@ impl IdentityGate {
         }
     }
 
-    /// Checks the answer to a read. A rejection must not pass either: for data below feature level 3,
-    /// a gateway would fall back to the configured users.
+    /// Checks the answer to a read. A rejection must not pass either: it shows no restore id.
     pub(crate) fn admit_answer(&self, answer: Option<&Preview>) -> Result<(), BrokerError> {
         let found = answer.and_then(|answer| Some(&answer.identity.as_ref()?.head.restore_id));
         match self.restore_id.is_none() || self.restore_id.as_ref() == found {

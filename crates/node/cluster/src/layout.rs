@@ -239,7 +239,6 @@ async fn exchange(router: &Router, node: NodeId, connection: u64) -> u64 {
                 .flatten();
             contact.heard = heard.max_by_key(Announcement::rank);
             contact.told = own.as_ref().map(Announcement::rank);
-            contact.is_outdated = answer.is_none();
         }
     });
     connection

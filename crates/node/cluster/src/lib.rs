@@ -18,6 +18,7 @@ pub mod layout;
 pub mod local_partitions;
 pub mod membership;
 pub mod metrics;
+mod migrations;
 pub mod monitor;
 pub mod partition;
 pub mod peers;

@@ -14,7 +14,7 @@ use skep_partition::{DryRun, Event, JobWaiters, Refusal};
 use skep_partition::{FlowControl, Receiver};
 use skep_protocol::node_message::{NodeAnswer, NodeRefusal, NodeRequest, UnfinishedBackup};
 use skep_protocol::preview::Preview;
-use skep_protocol::{Command, FeatureLevel, NodeId, PartitionId, Rejection, ResponseResult};
+use skep_protocol::{Command, NodeId, PartitionId, Rejection, ResponseResult};
 use skep_query::{Answer, Question};
 use skep_raft::Rebalanced;
 use skep_state::StateError;
@@ -140,7 +140,7 @@ impl LocalPartitions {
         // The sender has learned of a higher level before this node. It retries, so that the
         // command follows the barrier in this partition's log.
         let level = self.partitions.view.feature_level();
-        let is_early = command.required_level() > level.max(FeatureLevel::UNRECORDED);
+        let is_early = command.required_level() > level;
         if is_early || !self.gate.accepts(partition) {
             return Err(BrokerError::PartitionLeaderMismatch { partition });
         }

@@ -78,7 +78,7 @@ pub enum Departure {
 struct Stranger {
     incarnation: [u8; 16],
     reason: String,
-    /// Earlier releases send none.
+    /// A broker that is stopping sends none.
     report: Option<Report>,
     seen: Instant,
 }
@@ -277,35 +277,14 @@ impl Membership {
     /// Updates the reports of the connected brokers.
     async fn poll(&self) {
         let all = self.connected().into_iter().map(|broker| async move {
-            let report = match self.ask(broker, &Request::Report).await {
-                Ok(bytes) => serde_json::from_slice(&bytes).ok(),
-                Err(AskError::Refused { .. }) => self.ask_earlier_release(broker).await,
-                Err(_) => None,
-            };
+            let answer = self.ask(broker, &Request::Report).await.ok();
+            let report = answer.and_then(|bytes| serde_json::from_slice(&bytes).ok());
             match report {
                 Some(report) => self.state().peers.insert(broker, report),
                 None => self.state().peers.remove(&broker),
             };
         });
         join_all(all).await;
-    }
-
-    async fn ask_earlier_release(&self, broker: u32) -> Option<Report> {
-        let whole = self.router.nodes.call_roll(NodeId(broker)).await??.whole;
-        let (content, empty_start) = match whole.is_empty() {
-            true => (Content::Empty, EmptyStart::Unchecked),
-            false => (Content::Used, EmptyStart::No),
-        };
-        Some(Report {
-            replicas: whole
-                .into_iter()
-                .map(|id| (id, Replica::voter((1, 1))))
-                .collect(),
-            content,
-            empty_start,
-            is_partial: true,
-            ..Report::default()
-        })
     }
 
     /// Executes a request of a connected broker.

@@ -40,7 +40,6 @@ use crate::catch_up::{Transfers, serve};
 use crate::drain::{participant, wire};
 use crate::local_partitions::LocalPartitions;
 use crate::record::handshake::{self, PeerIdentities};
-use crate::record::level3::UnaskedBrokers;
 use crate::request_kind::RequestKind;
 use crate::rights_cache::UNKNOWN_RIGHTS;
 use crate::roll_call;
@@ -83,7 +82,6 @@ pub struct Peers {
     /// Only set on a broker: whether its data belongs to it.
     standing: OnceLock<Standing>,
     identities: PeerIdentities,
-    unasked: UnaskedBrokers,
     /// Only set on a broker that is not a standby.
     record: OnceLock<Arc<skep_record::Register>>,
     /// The incarnations of this cluster's brokers that were refused.
@@ -134,17 +132,10 @@ impl Peers {
         self.refused.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Asks a broker what it knows about the cluster's partitions. `None` if it does not answer;
-    /// `Some(None)` if it does not support the question.
-    pub async fn call_roll(&self, node: NodeId) -> Option<Option<roll_call::Answer>> {
-        let transport = self.transport.get()?;
-        let question = roll_call::question();
-        let answer = transport.request(node, NEWS, question, roll_call::ASK_TIMEOUT);
-        match answer.await {
-            Ok(answer) => Some(Some(roll_call::Answer::decode(answer).unwrap_or_default())),
-            Err(RequestError::Refused { .. }) => Some(None),
-            Err(_) => None,
-        }
+    /// Asks a broker what it knows about the cluster's partitions. `None` if it does not answer.
+    pub async fn call_roll(&self, node: NodeId) -> Option<roll_call::Answer> {
+        let answer = self.ask_member(node, roll_call::question(), roll_call::ASK_TIMEOUT);
+        roll_call::Answer::decode(answer.await.ok()?).ok()
     }
 
     /// Sends a request about a broker as a whole.
@@ -360,7 +351,7 @@ impl NodeHandler {
                 self.local.remote_waits.withdraw(from, id);
                 self.local.remote_commands.withdraw(from, id);
             }
-            NodeMessage::Status(status) | NodeMessage::TaggedStatus(status) => {
+            NodeMessage::Status(status) => {
                 if let Some(nodes) = self.nodes.upgrade() {
                     nodes.learn(&status.addresses);
                     if let Some(reason) = self.view.incompatibility(from, &status) {
@@ -376,7 +367,7 @@ impl NodeHandler {
                         None => {}
                     }
                 }
-                self.note_release(from, &status);
+                self.register().inspect(|it| it.identified(from.0));
                 if self.is_member(from) {
                     status
                         .exporters
@@ -530,7 +521,6 @@ impl Handler for NodeHandler {
                 {
                     nodes.learn(std::slice::from_ref(&peer.address));
                 }
-                nodes.unasked.insert(peer.node);
                 if let Some(register) = nodes.record() {
                     register.connected(peer.node.0);
                 }

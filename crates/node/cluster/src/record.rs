@@ -5,7 +5,6 @@
 
 pub(crate) mod handshake;
 mod host;
-pub(crate) mod level3;
 pub mod wire;
 
 use std::io;
@@ -15,8 +14,8 @@ use std::time::Duration;
 use skep_admin::{Ownership, Reply, RequestError};
 use skep_config::{BrokerConfig, Layout};
 use skep_consumers::exporters::Exporters;
-use skep_data_dir::{DataDir, is_rollback_expected};
-use skep_protocol::{Feature, FeatureLevel, NodeId, PartitionId};
+use skep_data_dir::DataDir;
+use skep_protocol::{FeatureLevel, NodeId, PartitionId};
 use skep_record::limits::RETRY_PAUSE;
 use skep_record::{ClusterRecord, Identity, RecordStatus, Register, Timeline};
 use skep_system::clock::process_nonce;
@@ -31,7 +30,7 @@ use crate::router::Router;
 /// How often the facts that send no notification are compared, in memory.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-const NO_RECORD: &str = "This broker has no cluster record. It is created at feature level 4 once a partition has a leader, and a broker with a new data directory gets it when a majority has admitted it";
+const NO_RECORD: &str = "This broker has no cluster record. It is created once a partition has a leader, and a broker with a new data directory gets it when a majority has admitted it";
 const EXPORT_WAITS: &str = "exporters wait until this broker reaches a majority of the brokers, because exporting may have been paused while it was down. Start the others, or send POST /actuator/exporting/resume to this broker";
 
 /// A broker's use of the cluster record.
@@ -63,16 +62,12 @@ impl RecordService {
         let storage = Storage {
             directory: data.path().to_owned(),
             ownership,
-            is_rollback_expected: is_rollback_expected(config),
         };
         let stored = storage.load()?;
         let host = Arc::new(BrokerHost::new(storage, &router.nodes, exporters));
         let register = Arc::new(Register::new(own, stored, host, process_nonce()));
-        if is_rollback_expected(config) && register.record().is_none() {
-            register.assume_current();
-        }
         if let Some(record) = register.record() {
-            exporters.upgrade(&record.cluster_id);
+            exporters.set_cluster_id(&record.cluster_id);
         }
         router.nodes.replicate_record(Arc::clone(&register));
         Ok(RecordService {
@@ -95,9 +90,7 @@ impl RecordService {
     /// The layout for the backup store, unless it is changing, and a future for the next change.
     pub fn layout_to_store(&self) -> (Option<Layout>, impl Future<Output = ()> + use<>) {
         let changed = self.register.changed();
-        let record = self.register.record().filter(|it| {
-            it.change.is_none() && FeatureLevel(it.feature_level).supports(Feature::StoredLayouts)
-        });
+        let record = self.register.record().filter(|it| it.change.is_none());
         (record.map(|it| it.layout()), changed)
     }
 
@@ -153,7 +146,7 @@ impl RecordService {
             return;
         };
         view.set_recorded_level(FeatureLevel(record.feature_level));
-        self.exporters.upgrade(&record.cluster_id);
+        self.exporters.set_cluster_id(&record.cluster_id);
         if let Some(reason) = conflict(&record, self.restored_routing)
             && local.partitions.iter().any(|one| one.failure().is_none())
         {
@@ -171,16 +164,14 @@ impl RecordService {
         }
         let (mut led, level) = (view.led(), view.allowed_level());
         // A leader shows that these brokers run a cluster, and do not wait for lost data.
-        let may_create = !led.is_empty() && view.feature_level().supports(Feature::ClusterRecord);
+        let may_create = !led.is_empty();
         led.extend(ownership.led());
         // Only one broker names the timeline, since the others may learn of a new one later.
         let timeline = view
             .leads(PartitionId(1))
             .then(|| self.exporters.timeline());
         let claim = self.exporters.store().and_then(|it| it.ownership());
-        let claim = claim.filter(|it| {
-            timeline.is_some() && it.revision > 0 && level.supports(Feature::RecordedOwnership)
-        });
+        let claim = claim.filter(|it| timeline.is_some() && it.revision > 0);
         let edit = |record: &mut ClusterRecord| {
             // A later revision alone is worth a version only during a change. A broker that returns
             // then would take the sessions that it has missed for those of a clone.
@@ -213,7 +204,7 @@ impl RecordService {
 
 fn first_version(layout: &Layout) -> ClusterRecord {
     let mut record = ClusterRecord {
-        feature_level: Feature::ClusterRecord.level().0,
+        feature_level: FeatureLevel::MINIMUM.0,
         ..ClusterRecord::default()
     };
     record.set_layout(layout.clone());

@@ -37,20 +37,13 @@ pub struct Answer {
     misfit: String,
     /// Partitions of which it has a complete replica.
     #[prost(uint32, repeated, tag = "2")]
-    pub(crate) whole: Vec<u32>,
+    whole: Vec<u32>,
     /// Partitions that have had a leader.
     #[prost(uint32, repeated, tag = "3")]
     led: Vec<u32>,
-    /// The name of its data directory.
+    /// The name of its data directory, which release 0.3.0 notes until it has a cluster record.
     #[prost(string, tag = "4")]
     directory: String,
-}
-
-impl Answer {
-    /// The name of its data directory, if the data belongs to it.
-    pub fn directory(self) -> Option<String> {
-        Some(self.directory).filter(|directory| !directory.is_empty())
-    }
 }
 
 /// The question to another broker.
@@ -82,8 +75,8 @@ pub fn answer(standing: &Standing, partitions: &Partitions) -> Bytes {
     answer.encode_to_vec().into()
 }
 
-/// The answers of other brokers; `None` for a release that does not support the question.
-pub type Heard = BTreeMap<u32, Option<Answer>>;
+/// The answers of other brokers.
+pub type Heard = BTreeMap<u32, Answer>;
 
 /// What to do with a partition without any data on this broker.
 #[derive(Debug, PartialEq, Eq)]
@@ -113,10 +106,7 @@ pub struct Missing {
 impl Missing {
     /// Decides by the answers; `most_are_enough` if not all of them are awaited any more.
     pub fn judge(&self, heard: &Heard, most_are_enough: bool) -> Verdict {
-        let answers = || {
-            let known = heard.iter();
-            known.filter_map(|(node, answer)| Some((*node, answer.as_ref()?)))
-        };
+        let answers = || heard.iter().map(|(node, answer)| (*node, answer));
         if let Some((node, misfit)) = answers().find(|(_, answer)| !answer.misfit.is_empty()) {
             return Verdict::Wait(format!("node {node} says that {}", misfit.misfit));
         }
@@ -130,12 +120,7 @@ impl Missing {
             if alone {
                 return Verdict::Gone(known);
             }
-            // A broker of an earlier release may have it.
-            let has = |node: &u32| match heard.get(node) {
-                Some(Some(answer)) => answer.whole.contains(id),
-                Some(None) => true,
-                None => false,
-            };
+            let has = |node: &u32| heard.get(node).is_some_and(|it| it.whole.contains(id));
             let others = self.replicas.iter().filter(|node| **node != self.own);
             return match others.clone().any(has) {
                 true => Verdict::Begin,
@@ -179,13 +164,13 @@ mod tests {
         }
     }
 
-    fn knows(whole: &[u32], led: &[u32]) -> Option<Answer> {
-        Some(Answer {
+    fn knows(whole: &[u32], led: &[u32]) -> Answer {
+        Answer {
             misfit: String::new(),
             whole: whole.to_vec(),
             led: led.to_vec(),
             directory: String::new(),
-        })
+        }
     }
 
     fn waits(verdict: &Verdict, what: &str) -> bool {
@@ -202,8 +187,7 @@ mod tests {
             let heard = Heard::from([(0, none())]);
             assert!(waits(&one.judge(&heard, false), "1 of 2"));
             assert_eq!(one.judge(&heard, true) == Verdict::Begin, !alone);
-            // The other broker runs a release that does not support the question.
-            let heard = Heard::from([(0, none()), (2, None)]);
+            let heard = Heard::from([(0, none()), (2, none())]);
             assert_eq!(one.judge(&heard, false), Verdict::Begin);
         }
     }
@@ -235,7 +219,7 @@ mod tests {
             misfit: "its data is of one partition".to_owned(),
             ..Answer::default()
         };
-        let heard = Heard::from([(0, Some(misfit)), (2, knows(&[], &[]))]);
+        let heard = Heard::from([(0, misfit), (2, knows(&[], &[]))]);
         for replicas in [&[1][..], &[1, 2, 0]] {
             let verdict = missing(replicas).judge(&heard, true);
             assert!(waits(&verdict, "node 0 says that its data"), "{verdict:?}");

@@ -19,7 +19,7 @@ use skep_protocol::node_message::{
 };
 use skep_protocol::preview::Preview;
 use skep_protocol::{
-    Command, Envelope, Feature, FeatureLevel, JobBatchIntent, Key, NodeId, PartitionId, Rejection,
+    Command, Envelope, FeatureLevel, JobBatchIntent, Key, NodeId, PartitionId, Rejection,
     ResponseResult, Tenant,
 };
 use skep_query::{Answer, Question};
@@ -220,15 +220,10 @@ impl Router {
                 message: BrokerError::OVERLOAD.to_owned(),
             });
         }
-        let can_withdraw = expires(command.intent)
-            && self
-                .view
-                .feature_level()
-                .supports(Feature::CommandWithdrawal);
         let mut sent = Sent {
             nodes: &self.nodes,
             node,
-            id: can_withdraw.then(|| self.local.requests.unique_id()),
+            id: expires(command.intent).then(|| self.local.requests.unique_id()),
         };
         let request = match sent.id {
             Some(id) => node_message::encode_submit(id, partition, command),
@@ -255,14 +250,6 @@ impl Router {
 
     /// Sets the time of every partition to that of its leader's broker.
     pub async fn synchronize_clocks(&self) -> Result<(), BrokerError> {
-        let (feature, current) = (Feature::ClockSynchronization, self.view.feature_level());
-        if !current.supports(feature) {
-            return Err(BrokerError::FeatureLevel {
-                feature: "Resetting the time".to_owned(),
-                required: feature.level(),
-                current,
-            });
-        }
         for id in (1..=self.local.partitions.count()).map(PartitionId) {
             let error = match self.ask(id, NodeRequest::SynchronizeClock(id)).await {
                 Ok(NodeAnswer::Done) => continue,
@@ -306,14 +293,7 @@ impl Router {
         let answer = self
             .ask_with(node, request, command.rights.as_ref(), TIMEOUT)
             .await;
-        let answer = answer.map_err(|error| match error {
-            RequestError::Refused { .. } => BrokerError::ResourceExhausted {
-                message: format!(
-                    "{error}. Nothing was executed; a broker of an earlier release knows no dry runs"
-                ),
-            },
-            error => unanswered(error),
-        })?;
+        let answer = answer.map_err(unanswered)?;
         match read(node, &answer)? {
             NodeAnswer::Previewed(preview) => Ok(Ok(preview)),
             NodeAnswer::Rejection(rejection) => Ok(Err(rejection)),
@@ -484,10 +464,6 @@ impl Brokers for Router {
         Some(self)
     }
 
-    fn supported_level(&self) -> FeatureLevel {
-        self.view.supported_level()
-    }
-
     fn feature_level(&self) -> FeatureLevel {
         self.view.feature_level()
     }
@@ -526,10 +502,7 @@ impl Brokers for Router {
     }
 
     fn job_waits(&self) -> Option<&dyn JobWaits> {
-        self.view
-            .feature_level()
-            .supports(Feature::JobWaits)
-            .then_some(self)
+        Some(self)
     }
 }
 

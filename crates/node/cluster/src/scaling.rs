@@ -17,7 +17,7 @@ use skep_admin::record::ClusterRecord;
 use skep_admin::scaling::{ClusterState, Plan};
 use skep_admin::{ChangeCluster, Reply, RequestError};
 use skep_config::{BrokerConfig, Layout};
-use skep_protocol::{Feature, NodeId};
+use skep_protocol::NodeId;
 use skep_record::changes::{self, Facts, PlanError, StepId};
 use skep_record::{ChangeError, Register};
 use skep_system::clock::now_ms;
@@ -172,21 +172,14 @@ impl Scaling {
     }
 
     fn require_record(&self) -> Reply<ClusterRecord> {
-        let level = self.router.view.feature_level();
         match self.record() {
             Some(record) => Ok(record),
             None if self.is_outsider() => Err(RequestError::Unavailable(
                 "This broker is not a member of its cluster, and reaches none. Send the request to a member".to_owned(),
             )),
-            None if level.supports(Feature::ClusterScaling) || self.router.view.led().is_empty() => {
-                Err(RequestError::Unavailable(
-                    "The cluster has no record yet. Start a majority of its brokers, and try again".to_owned(),
-                ))
-            }
-            None => Err(refused(&format!(
-                "The cluster is at feature level {level}, and changes need level {}. Upgrade all brokers, and unset zeebe.broker.cluster.maxFeatureLevel",
-                Feature::ClusterScaling.level()
-            ))),
+            None => Err(RequestError::Unavailable(
+                "The cluster has no record yet. Start a majority of its brokers, and try again".to_owned(),
+            )),
         }
     }
 
@@ -204,13 +197,6 @@ impl Scaling {
         })?;
         if !request.force {
             self.require_quorum()?;
-        }
-        let is_growing = plan.expected.partition_count() > plan.current.partition_count();
-        let outdated = self.router.nodes.layouts.outdated();
-        if is_growing && !request.force && outdated.iter().any(|it| *it >= GATEWAY_MIN) {
-            return Err(refused(
-                "A standalone gateway runs an earlier release, which would miss the added partitions. Upgrade all gateways first",
-            ));
         }
         plan.warnings.extend(self.contact_warning(&plan));
         plan.warnings.extend(self.partitioning_warning(&plan));

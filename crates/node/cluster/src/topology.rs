@@ -12,11 +12,11 @@ use skep_config::Layout;
 use skep_dispatch::{BrokerInfo, Health, JobsAvailable, Leader, PartitionInfo, Role, Topology};
 use skep_protocol::node_message::{NodeStatus, ReplicaRole, ReplicaStatus, SiteRole};
 use skep_protocol::{Epoch, FeatureLevel, FeatureStatus, NodeId, PartitionId};
-use skep_transport::{GATEWAY_MIN, Shape};
+use skep_transport::Shape;
 use tokio::sync::{Notify, broadcast};
 use tracing::warn;
 
-use crate::feature_level::{Reports, reported_in};
+use crate::feature_level::{Reports, refusal};
 
 /// Announcements buffered for a slow receiver.
 const ANNOUNCEMENTS: usize = 1024;
@@ -38,7 +38,7 @@ pub struct ClusterView {
     known: Mutex<Known>,
     topology: RwLock<Arc<Topology>>,
     /// Derived from `known`, and read for every command.
-    feature_level: AtomicU32,
+    committed_level: AtomicU32,
     target_feature_level: AtomicU32,
     /// Notified of every change.
     pub changed: Notify,
@@ -96,7 +96,7 @@ impl ClusterView {
             site: SiteRole::Primary,
             features: Some(FeatureStatus {
                 supported: FeatureLevel::LATEST,
-                allowed: FeatureLevel::UNRECORDED,
+                allowed: FeatureLevel::MINIMUM,
                 committed: FeatureLevel::UNRECORDED,
                 is_new: false,
             }),
@@ -122,7 +122,7 @@ impl ClusterView {
                 recorded_level: None,
                 site: SiteRole::Primary,
             }),
-            feature_level: AtomicU32::default(),
+            committed_level: AtomicU32::default(),
             target_feature_level: AtomicU32::default(),
             topology: RwLock::default(),
             changed: Notify::new(),
@@ -174,21 +174,21 @@ impl ClusterView {
         let target = known
             .recorded_level
             .unwrap_or_else(|| known.allowed_level());
-        let target = target.max(known.features.committed());
+        let committed = known.features.committed();
+        let target = target.max(committed).max(FeatureLevel::MINIMUM);
         // The target comes first: a leader must see it before any command that needs the level.
         self.target_feature_level.store(target.0, Ordering::Release);
-        self.feature_level
-            .store(known.features.current().0, Ordering::Release);
+        self.committed_level.store(committed.0, Ordering::Release);
     }
 
-    /// The feature level of the cluster. It may be too low until a leader is known.
+    fn committed_level(&self) -> FeatureLevel {
+        FeatureLevel(self.committed_level.load(Ordering::Acquire))
+    }
+
+    /// The feature level of the cluster. It may be too low until a leader is known, but never below
+    /// the minimum, to which a leader raises its partition before it serves.
     pub fn feature_level(&self) -> FeatureLevel {
-        FeatureLevel(self.feature_level.load(Ordering::Acquire))
-    }
-
-    /// The highest level that all known brokers support.
-    pub fn supported_level(&self) -> FeatureLevel {
-        self.known().features.supported()
+        self.committed_level().max(FeatureLevel::MINIMUM)
     }
 
     /// The level to which this broker raises the partitions that it leads.
@@ -227,15 +227,24 @@ impl ClusterView {
         });
     }
 
-    /// Why the sender of a status is too old to be a member, if it is. Gateways refuse no broker,
-    /// because they may outlive a rollback of the cluster.
+    /// Why the sender of a status is too old to be a peer, if it is. A gateway ignores the level of
+    /// the cluster, because it may outlive a rollback.
     pub fn incompatibility(&self, node: NodeId, status: &NodeStatus) -> Option<String> {
-        let level = self.known().own_features()?.committed;
-        let supported = reported_in(status).supported;
-        let is_too_old = level > supported.max(FeatureLevel::UNRECORDED);
-        (is_too_old && node < GATEWAY_MIN).then(|| format!(
-            "the cluster is at feature level {level}, but broker {node} supports only level {supported}; upgrade that broker"
-        ))
+        refusal(node, status).or_else(|| {
+            let level = self.known().own_features()?.committed;
+            let supported = status.features?.supported;
+            (level > supported).then(|| format!(
+                "the cluster is at feature level {level}, but broker {node} supports only level {supported}; upgrade that broker"
+            ))
+        })
+    }
+
+    /// Whether consensus may address a broker. With its vote, this one would raise older data for
+    /// good, so its status must first show that it allows that.
+    pub(crate) fn may_replicate_with(&self, broker: NodeId) -> bool {
+        let is_accepted = |peer: &Peer| peer.status.is_some();
+        self.committed_level() >= FeatureLevel::MINIMUM
+            || self.known().peers.get(&broker).is_some_and(is_accepted)
     }
 
     /// This node has not received announcements for the existing jobs of a partition with a new or
@@ -357,7 +366,7 @@ impl ClusterView {
     /// Sets what a standby learns from the state that it has loaded.
     pub(crate) fn set_followed(&self, level: FeatureLevel, message_partitions: u32) {
         let told = self.known().own.as_ref().map(|own| own.message_partitions);
-        if level <= self.feature_level() && told == Some(message_partitions) {
+        if level <= self.committed_level() && told == Some(message_partitions) {
             return;
         }
         self.change(|known| {
@@ -452,9 +461,7 @@ impl ClusterView {
         if is_news {
             self.change(|known| {
                 if let Some(peer) = known.peers.get_mut(&node) {
-                    if node < GATEWAY_MIN {
-                        known.features.0.insert(node, reported_in(&status));
-                    }
+                    known.features.0.extend(status.features.map(|it| (node, it)));
                     peer.status = Some(status);
                 }
             });

@@ -27,7 +27,7 @@ use skep_exporter::{
 };
 use skep_partition::{Bookkeeping, Inspection, LocalPosition, next_after};
 
-use skep_protocol::{Feature, FeatureLevel, Index, PartitionId, Position, TimelineName};
+use skep_protocol::{FeatureLevel, Index, PartitionId, Position, TimelineName};
 use skep_raft::{Retention, Subscribers, Subscription};
 use tokio::runtime::Handle;
 use tracing::{info, warn};
@@ -80,8 +80,6 @@ struct Running {
     /// Each ends when its sender is dropped.
     publishers: Vec<(PartitionId, ExporterThread, Sender<()>)>,
     controls: BTreeMap<String, Control>,
-    /// Whether the cluster has reached feature level 4.
-    is_upgraded: bool,
     seen: Vec<Seen>,
 }
 
@@ -312,20 +310,16 @@ impl Exporters {
     /// Lists an exporter, and gives it what this node knows.
     fn register(&self, seen: &Seen, level: FeatureLevel) {
         seen.status.set_volume(self.volume);
+        // The level from which such an exporter has left its position in the backup store.
         let stored_from = match seen.kind {
-            // The release that read the logs of other replicas has also stored positions of files.
-            SinkKind::Files => Feature::RemoteLogReads.level(),
-            // Earlier releases had no such exporters.
             SinkKind::Stream | SinkKind::Telemetry => FeatureLevel::UNRECORDED,
-            SinkKind::Records | SinkKind::Rows => Feature::ExporterCheckpoints.level(),
+            SinkKind::Files => FeatureLevel::V3,
+            SinkKind::Records | SinkKind::Rows => FeatureLevel::V4,
         };
         if level < stored_from && !seen.store.is_added {
             seen.status.may_predate_restore();
         }
         let mut running = self.running();
-        if running.is_upgraded {
-            seen.status.upgrade();
-        }
         if let Some(control) = running.controls.get(&seen.id) {
             control.apply(seen);
         }
@@ -434,14 +428,9 @@ impl Exporters {
         running.controls.insert(id.to_owned(), control);
     }
 
-    /// Notes that the cluster has a record with this id, and so has reached feature level 4.
-    pub fn upgrade(&self, cluster_id: &str) {
-        self.identity
-            .iter()
-            .for_each(|own| own.set_cluster(cluster_id));
-        if !std::mem::replace(&mut self.running().is_upgraded, true) {
-            self.all().iter().for_each(|seen| seen.status.upgrade());
-        }
+    /// Notes the id in the cluster record.
+    pub fn set_cluster_id(&self, id: &str) {
+        self.identity.iter().for_each(|own| own.set_cluster(id));
     }
 
     /// The id under which a cluster that began as a single broker exports rows, if it does. The

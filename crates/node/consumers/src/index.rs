@@ -96,7 +96,6 @@ struct Running {
     pins: Arc<Pins>,
     /// What row exporters keep from expiring.
     hold: Arc<Hold>,
-    seals: Arc<AtomicBool>,
     thread: Option<Thread>,
 }
 
@@ -160,7 +159,6 @@ impl Indexes {
             log,
             pins: Arc::new(pins),
             hold: initial_hold(&self.broker),
-            seals: Arc::default(),
             thread: None,
         });
     }
@@ -197,17 +195,6 @@ impl Indexes {
             hold: Arc::clone(&one.hold),
             log: Arc::clone(&one.log),
         })
-    }
-
-    /// Lets the index of a partition seal history, once the feature level allows that.
-    pub fn allow_segments(&self, partition: PartitionId) {
-        for one in self
-            .running()
-            .iter()
-            .filter(|one| one.partition == partition)
-        {
-            one.seals.store(true, Ordering::Relaxed);
-        }
     }
 
     /// Whether backups have the indexes.
@@ -258,7 +245,6 @@ impl Indexes {
             },
             settings: Settings {
                 hold: Arc::clone(&one.hold),
-                seals: Arc::clone(&one.seals),
                 partition: partition.0,
                 ..settings
             },

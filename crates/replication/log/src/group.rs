@@ -56,15 +56,6 @@ impl GroupLog {
         Shared::refusal(&self.inner.shared.lock())
     }
 
-    /// The largest entry that a leader may propose: see [`crate::LogStore::allow_large_entries`].
-    pub fn entry_bytes_max(&self) -> usize {
-        let shared = &self.inner.shared;
-        match shared.allows_large_entries.load(Ordering::Relaxed) {
-            true => ENTRY_BYTES_MAX,
-            false => shared.options.entry_bytes_max().min(ENTRY_BYTES_MAX),
-        }
-    }
-
     /// Appends entries, whose indexes must follow the last one without a gap. They can be read
     /// immediately; `on_durable` is called when all of them are durable.
     pub fn append(&self, entries: Vec<(u64, Bytes)>, on_durable: OnDurable) {

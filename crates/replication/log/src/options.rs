@@ -65,7 +65,7 @@ impl Default for LogOptions {
 
 impl LogOptions {
     /// The largest entry that fits into a segment of the configured size.
-    pub(crate) fn entry_bytes_max(&self) -> usize {
+    pub fn entry_bytes_max(&self) -> usize {
         let room = self.segment_bytes - frame::DATA_START;
         (room as usize).saturating_sub(frame::BATCH_HEADER + frame::FRAME_HEADER)
     }

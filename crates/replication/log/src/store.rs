@@ -135,7 +135,6 @@ pub(crate) struct Shared {
     /// The durations of the syncs.
     pub sync_times: Histogram,
     pub full: AtomicBool,
-    pub allows_large_entries: AtomicBool,
     pub writer_wake: Condvar,
     pub keeper_wake: Condvar,
     /// Called when there is work, with [`Drive::Caller`].
@@ -284,7 +283,6 @@ impl LogStore {
             state: Mutex::new(State::recovered(recovered, remembered, active.number)),
             sync_times: Histogram::new(SYNC_TIMES),
             full: AtomicBool::new(false),
-            allows_large_entries: AtomicBool::new(false),
             writer_wake: Condvar::new(),
             keeper_wake: Condvar::new(),
             #[cfg(feature = "testkit")]
@@ -309,13 +307,6 @@ impl LogStore {
             driver: Mutex::new(driver),
         });
         Ok((Self { inner }, report))
-    }
-
-    /// Lets leaders propose entries that exceed the segment size. Appending them always works, but
-    /// a follower of an earlier release would fail.
-    pub fn allow_large_entries(&self) {
-        let shared = &self.inner.shared;
-        shared.allows_large_entries.store(true, Ordering::Relaxed);
     }
 
     pub fn group(&self, group: GroupId) -> GroupLog {

@@ -40,12 +40,6 @@ pub(crate) fn describe(own: PartitionId, loss: ChannelLoss, now: i64) -> Option<
 }
 
 impl<C: Consensus, E: Effects> Replica<C, E> {
-    fn compares_channels(&self) -> bool {
-        self.applied
-            .feature_level()
-            .supports(Feature::ChannelResync)
-    }
-
     /// Sends a command or an acknowledgement with the applied state of its channel.
     pub(crate) fn send(
         &mut self,
@@ -54,22 +48,15 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         body: EnvelopeBody,
     ) -> Result<(), ReplicaError> {
         let mut envelope = self.envelope(latest, body);
-        if self.compares_channels() {
-            envelope.channel = Some(channel_state(
-                &self.overlay.applied(),
-                target,
-                &envelope.body,
-            )?);
-        }
+        let channel = channel_state(&self.overlay.applied(), target, &envelope.body)?;
+        envelope.channel = Some(channel);
         self.effects.send(target, envelope);
         Ok(())
     }
 
     /// Begins the comparison with all partitions.
     pub(crate) fn probe_all(&mut self) -> Result<(), ReplicaError> {
-        if self.compares_channels() {
-            self.channels.unconfirmed = self.others().collect();
-        }
+        self.channels.unconfirmed = self.others().collect();
         self.others().try_for_each(|target| self.probe(target))
     }
 
@@ -93,7 +80,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     pub(crate) fn compare_channel(&mut self, envelope: &Envelope) -> Result<bool, ReplicaError> {
         let Some(other) = envelope
             .channel
-            .filter(|_| self.is_leading() && self.compares_channels())
+            .filter(|_| self.is_leading())
         else {
             return Ok(false);
         };
@@ -129,7 +116,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 
     /// Makes the loss of the applied state visible to health checks.
     pub(crate) fn publish_loss(&mut self) -> Result<(), ReplicaError> {
-        if !self.compares_channels() || std::mem::replace(&mut self.channels.is_published, true) {
+        if std::mem::replace(&mut self.channels.is_published, true) {
             return Ok(());
         }
         let loss = channel_loss(&self.overlay.applied())?;

@@ -11,7 +11,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 
 use skep_engine::{Context, Failure, Input, Tried};
-use skep_protocol::{Command, Position};
+use skep_protocol::{FeatureLevel, Command, Position};
 use skep_state::Transaction;
 
 use crate::evaluation::{IS_FATAL, failure_of};
@@ -98,7 +98,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             seed: self.next_draw(),
             first_position,
             key_floor: self.config.key_floor.max(self.effects.key_floor()),
-            feature_level: self.leading().feature_level,
+            feature_level: self.leading().feature_level.max(FeatureLevel::MINIMUM),
         };
         let begun = Instant::now();
         let tried = self.try_safely(dry_run.command, &context)?;

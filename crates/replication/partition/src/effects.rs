@@ -92,7 +92,7 @@ pub trait Effects: Send {
 
     /// The feature level that a leader raises its partition to. Called often, so it must be cheap.
     fn target_feature_level(&self) -> FeatureLevel {
-        FeatureLevel::UNRECORDED
+        FeatureLevel::MINIMUM
     }
 
     /// The applied state has this feature level.

@@ -2,6 +2,8 @@
 //!
 //! **Invariants**
 //! - The level is raised by a barrier: a batch without records that writes [`FEATURE_LEVEL_KEY`].
+//! - The engine evaluates nothing below [`FeatureLevel::MINIMUM`]: a leader raises an older state
+//!   first. A fenced leader must not change the state, and evaluates its dry runs at that level.
 //! - The barrier precedes every command that arrives after the node has allowed the level.
 //! - A leader whose epoch begins with a barrier reports its role only when that is applied, so
 //!   every node that knows the leader also knows the level.
@@ -32,7 +34,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         let target = self
             .effects
             .target_feature_level()
-            .min(FeatureLevel::LATEST);
+            .clamp(FeatureLevel::MINIMUM, FeatureLevel::LATEST);
         if target <= self.leading().feature_level || self.fences.known.is_on() {
             return false;
         }

@@ -307,8 +307,9 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.read_growth()?;
         self.begin_epoch_of_cuts()?;
         self.mark_if_added()?;
+        let is_raising = self.raise_feature_level();
         self.skip_keys(key_counter)?;
-        if self.raise_feature_level() {
+        if is_raising {
             return Ok(());
         }
         self.start_serving()
@@ -317,7 +318,6 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Raises the key counter in the log, so that it also holds for the next leader.
     fn skip_keys(&mut self, counter: u64) -> Result<(), ReplicaError> {
         if counter > keys::given(&self.overlay)?
-            && self.applied.feature_level() >= FeatureLevel::V3
             && !self.fences.known.is_on()
         {
             self.propose_barrier(Some((keys::ROW, counter.to_le_bytes().to_vec().into())));

@@ -480,7 +480,7 @@ impl Consensus for RaftNode {
                 "there is no space for the log; free space on the log's disk",
             );
         }
-        let bytes_max = self.log.entry_bytes_max() - ENTRY_OVERHEAD;
+        let bytes_max = skep_log::limits::ENTRY_BYTES_MAX - ENTRY_OVERHEAD;
         if entry.len() > bytes_max {
             let bytes = entry.len();
             let reason = format!("{bytes} bytes are too large for the log, {bytes_max} fit");

@@ -412,11 +412,6 @@ pub(crate) fn encode_survey() -> Bytes {
     begin(SURVEY, 2).freeze()
 }
 
-/// Whether a refusal comes from a release without surveys.
-pub(crate) fn lacks_survey(refusal: &str) -> bool {
-    refusal.contains(&format!("unknown kind {SURVEY}"))
-}
-
 pub(crate) fn encode_account(account: &Account) -> Bytes {
     let mut out = begin(SURVEY, 72);
     put_vote(&mut out, &account.vote);

@@ -3,10 +3,9 @@
 use futures::future::join_all;
 
 use crate::handle::RaftHandle;
-use crate::peers::PeerError;
 use crate::roster::Electorate;
-use crate::rpc::{self, Account, AskVote};
-use crate::types::{LogId, term_of, vote};
+use crate::rpc::{self, Account};
+use crate::types::{LogId, term_of};
 
 /// The answers of one round.
 pub(crate) struct Survey {
@@ -76,33 +75,7 @@ impl Survey {
 
 /// Asks one member.
 pub(crate) async fn ask(member: &RaftHandle, other: u64) -> Option<Account> {
-    let call = |request| {
-        member
-            .peers
-            .call(member.group, other, request, member.lease * 2)
-    };
-    match call(rpc::encode_survey()).await {
-        Ok(answer) => return rpc::decode_account(answer).ok(),
-        Err(PeerError::Refused(reason)) if rpc::lacks_survey(&reason) => {}
-        Err(_) => return None,
-    }
-    // A voter of an earlier release answers a pre-vote with its vote and its last entry.
-    let nothing = vote(0, member.node_id, false);
-    let voted = match call(rpc::encode_pre_vote(&AskVote::new(nothing, None))).await {
-        Ok(answer) => Some(rpc::decode_voted(answer).ok()?),
-        Err(PeerError::Refused(_)) => None,
-        Err(_) => return None,
-    };
-    let last = voted.as_ref().and_then(|voted| voted.last_log_id);
-    let vote = voted.as_ref().map_or(nothing, |voted| voted.vote);
-    Some(Account {
-        vote,
-        last,
-        committed: None,
-        first_term: 0,
-        votes: voted.is_some(),
-        is_newly_restored: last.is_some_and(|id| id.index > 0 && term_of(&id) == 0),
-        is_established: vote.committed,
-        has_leader: vote.committed,
-    })
+    let (request, time_limit) = (rpc::encode_survey(), member.lease * 2);
+    let answer = member.peers.call(member.group, other, request, time_limit);
+    rpc::decode_account(answer.await.ok()?).ok()
 }

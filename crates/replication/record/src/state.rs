@@ -33,10 +33,8 @@ pub struct Durable {
 pub(crate) struct Peer {
     /// Distinguishes its connections: it may return with another directory.
     pub connection: u64,
-    /// Whether its release is known.
+    /// Whether its status has shown that it may be a peer.
     pub is_identified: bool,
-    /// Whether its release has no record.
-    pub is_legacy: bool,
     /// Its last response.
     pub summary: Option<Summary>,
     pub is_stored: bool,
@@ -170,12 +168,6 @@ impl State {
         voters.map(|(node, _)| node)
     }
 
-    /// Brokers without a record count towards a majority until there is one.
-    pub fn legacy_votes(&self) -> usize {
-        let counts = |peer: &&Peer| peer.is_legacy && self.record().is_none();
-        self.peers.values().filter(counts).count()
-    }
-
     pub fn awaits_admission(&self) -> bool {
         let mut summaries = self.peers.values().flat_map(|peer| &peer.summary);
         self.record().is_none() && summaries.any(|summary| summary.record.is_some())
@@ -184,7 +176,7 @@ impl State {
     pub fn has_quorum(&self) -> bool {
         self.own.directory.is_some()
             && !self.awaits_admission()
-            && self.present_voters().count() + self.legacy_votes() >= self.majority()
+            && self.present_voters().count() >= self.majority()
     }
 
     /// Whether every majority includes a voter that has answered.

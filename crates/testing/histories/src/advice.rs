@@ -113,10 +113,6 @@ impl World {
             Some(Advice::Repair) => self.back_up()?,
             Some(Advice::SynchronizeClock) if !is_end => return Ok(()),
             Some(Advice::SynchronizeClock) => {
-                // Its refusal says to raise the feature level first.
-                if self.primary.settings.holds_level {
-                    self.upgrade()?;
-                }
                 let admin = self.primary.management(broker);
                 eventually(|| admin.post("/actuator/clock/synchronize", &json!({})))?;
             }

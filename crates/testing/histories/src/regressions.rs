@@ -154,7 +154,7 @@ const PLAIN: &[&[Operation]] = &[
         ),
         Scale(Change::Excursion, Disturbance::BrokenDisks),
     ],
-    // A new broker with `standby.enabled` joins a grown cluster that has restored a backup of level 3.
+    // A new broker with `standby.enabled` joins a grown cluster that has restored a backup of level 5.
     &[
         AddStandby {
             brokers: 1,

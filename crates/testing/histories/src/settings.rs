@@ -82,7 +82,7 @@ impl Settings {
                 Some(self.brokers.min(3).to_string()),
             ),
             ("CLUSTER_PARTITIONSCOUNT", Some(self.partitions.to_string())),
-            ("CLUSTER_MAXFEATURELEVEL", when(self.holds_level, "3")),
+            ("CLUSTER_MAXFEATURELEVEL", when(self.holds_level, "5")),
             ("DATA_LOGSEGMENTSIZE", when(true, "8MB")),
             ("DATA_DISK_FREESPACE_PROCESSING", when(true, "1MB")),
             ("DATA_BACKUP_STORE", when(true, "FILESYSTEM")),

@@ -14,7 +14,7 @@ use crate::traffic::Traffic;
 /// How often the distance to the store is read.
 const LOOK: Duration = Duration::from_secs(1);
 /// Seconds of work that would be lost, as a broker measures them.
-const BEHIND: &str = "skep_journal_seconds_behind";
+const BEHIND: &str = "skep_backup_archive_lag_seconds";
 
 /// Runs the measurement.
 pub async fn measure(arguments: &JournalArguments) -> Result<Report, Failure> {

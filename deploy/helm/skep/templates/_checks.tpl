@@ -12,7 +12,7 @@
   {{- $text := printf "global.image.tag is %s, so any restart may be an upgrade that cannot be undone: name a version of Skep" .tag -}}
   {{- /* With a registry, it may be a running release that Argo CD renders as a new one. */ -}}
   {{- if or .registry (contains "/" .repository) }}{{ $_ := set $s "warnings" (append $s.warnings $text) -}}
-  {{- else }}{{ include "skep.refuseAtInstall" (list $ $text) }}{{ end -}}
+  {{- else }}{{ include "skep.refuse" (list $ $text) }}{{ end -}}
 {{- end }}{{ end -}}
 {{- if kindIs "float64" $v.global.image.tag -}}
   {{- $problems = append $problems "global.image.tag: put it in quotes, since YAML reads a tag such as 1.10 as the number 1.1" -}}
@@ -157,7 +157,7 @@
   {{- $problems = append $problems (printf "%s.security.authentication.oidc: set issuer and audience" $b.section) -}}
 {{- end -}}
 {{- if and (eq $authentication.method "oidc") (regexMatch "^[^/]*//[^/]+/[^/]" (toString $authentication.oidc.redirectUrl)) -}}
-  {{- include "skep.refuseAtInstall" (list $ (printf "%s.security.authentication.oidc.redirectUrl: remove its path, also at the provider; the console is served at /" $b.section)) -}}
+  {{- include "skep.refuse" (list $ (printf "%s.security.authentication.oidc.redirectUrl: remove its path, also at the provider; the console is served at /" $b.section)) -}}
 {{- end -}}
 {{- if and $authentication.oidc.secret.existingSecret (not $authentication.oidc.secret.existingSecretKey) -}}
   {{- $problems = append $problems (printf "%s.security.authentication.oidc.secret: set existingSecretKey" $b.section) -}}

@@ -35,12 +35,6 @@ Rendering fails with all problems at once.
 {{- $_ := set $s "problems" (append $s.problems (last .)) -}}
 {{- end -}}
 
-{{/* (root, message): for values that earlier charts accepted, so that their releases can be upgraded. */}}
-{{- define "skep.refuseAtInstall" -}}
-{{- $root := first . }}{{ $list := ternary "problems" "warnings" $root.Release.IsInstall -}}
-{{- $_ := set $root.skep $list (append (get $root.skep $list) (last .)) -}}
-{{- end -}}
-
 {{/* (root, path, value): a scalar as text. Helm reads numbers as floats, which lose digits from 2^53 on. */}}
 {{- define "skep.text" -}}
 {{- $value := last . -}}

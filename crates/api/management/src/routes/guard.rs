@@ -133,7 +133,7 @@ impl RequestFilter for Guard {
         }
         let route = ROUTES.iter().find(|route| route.matches(path));
         let own = route
-            .and_then(|route| route.endpoint)
+            .map(|route| route.endpoint)
             .or_else(|| find(&OF_PROCESS, path));
         if (own.is_some() || path.starts_with("/actuator")) && is_forged(head) {
             let text = "The management API refuses cross-site browser requests (CSRF protection)";

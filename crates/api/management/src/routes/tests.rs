@@ -29,13 +29,11 @@ struct Fake {
     /// The time at which the clock stands; `None` if nobody may change it.
     clock: Mutex<Option<i64>>,
     generations: Mutex<BTreeMap<u32, u64>>,
-    /// `None` for a release without changes of the layout.
-    cluster: Option<ClusterState>,
+    cluster: ClusterState,
     directives: Directives,
     purges: Option<PurgeStatus>,
     /// The requests to change the layout, or to cancel that.
     changes: Mutex<Vec<skep_admin::Request>>,
-    has_earlier_release: bool,
     is_active: bool,
     silent: bool,
     store_hangs: bool,
@@ -484,20 +482,7 @@ async fn failed_rebalancing_reports_its_reason() {
     assert_eq!((status, &body["message"]), (500, &json!(reason)));
 }
 
-#[tokio::test]
-async fn the_members_of_the_cluster_are_listed_as_zeebe_lists_them() {
-    let fake = Arc::new(Fake::default());
-    let (status, body) = call(&fake, "GET", "/actuator/cluster", "").await;
-    let partitions = json!([{"id": 2, "state": "ACTIVE", "priority": 3}]);
-    let brokers = json!([{"id": 1, "state": "ACTIVE", "partitions": partitions}]);
-    assert_eq!(
-        (status, body),
-        (200, json!({"version": 1, "brokers": brokers}))
-    );
-}
-
 mod changes;
-mod clients;
 mod loggers;
 mod node;
 mod process;

@@ -3,7 +3,6 @@
 use futures::future::BoxFuture;
 use skep_admin::RequestError;
 use skep_backup::{BackupId, BackupStatus};
-use skep_protocol::FeatureLevel;
 
 /// A broker's access to all partitions and to the backup store.
 pub trait BackupNode: Send + Sync + 'static {
@@ -30,9 +29,6 @@ pub trait BackupNode: Send + Sync + 'static {
         partition: u32,
         generation: u64,
     ) -> BoxFuture<'_, Result<(), RequestError>>;
-
-    /// The feature level of the cluster.
-    fn feature_level(&self) -> FeatureLevel;
 
     /// The first id from this one on that the store does not reserve, if there is one.
     fn first_unreserved(

@@ -5,7 +5,6 @@
 
 use skep_admin::RequestError;
 use skep_backup::BackupId;
-use skep_protocol::Feature;
 
 use crate::operations::checkpoints::{Checkpoints, begin_generation, highest_existing, unfinished};
 use crate::operations::node::BackupNode;
@@ -13,10 +12,6 @@ use crate::operations::node::BackupNode;
 /// Begins a new generation of backup ids on all partitions.
 pub async fn reset(node: &dyn BackupNode) -> Result<(), RequestError> {
     let latest = Checkpoints::read(node).await?;
-    if !node.feature_level().supports(Feature::BackupGenerations) {
-        let text = "The backup state cannot be reset while a broker may run an earlier release. Upgrade and start all brokers first";
-        return Err(RequestError::Unavailable(text.to_owned()));
-    }
     // Its id would outlast the reset, even if the backup has been deleted.
     let known = unfinished(node).await?;
     if let Some(running) = known.iter().find(|one| one.failure.is_none()) {

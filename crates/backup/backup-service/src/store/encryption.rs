@@ -5,26 +5,23 @@ use std::time::Duration;
 
 use skep_blob::{BlobError, BlobErrorKind, refuse_plain_writes};
 use skep_ownership::Access;
-use skep_protocol::{Feature, FeatureLevel};
 use tracing::{info, warn};
 
 use super::StoreOfBroker;
 
-/// Seconds between two checks. Writes do not depend on them.
-const CHECK_SECONDS: u32 = 60;
+/// The time between two checks. Writes do not depend on them.
+const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 /// The same without a key and without a problem, where a change is unlikely.
-const PLAIN_CHECK_SECONDS: u32 = 600;
+const PLAIN_CHECK_INTERVAL: Duration = Duration::from_secs(600);
 
 /// Reports a missing or removed key in the store's health, repairs the key ring, and replaces a
-/// derived data key once the cluster's `level` allows it. Never returns.
+/// derived data key. Never returns.
 pub async fn watch_encryption(
     store: StoreOfBroker,
     allow_unencrypted: bool,
-    level: impl Fn() -> FeatureLevel,
 ) {
     loop {
-        let checked_at = level();
-        let problem = match check(&store, allow_unencrypted, checked_at).await {
+        let problem = match check(&store, allow_unencrypted).await {
             Ok(problem) => Some(problem),
             // Such failures say nothing about the keys, and the failing backups report them.
             Err(error) if error.is_transient() || error.kind() == BlobErrorKind::Unauthorized => {
@@ -33,10 +30,10 @@ pub async fn watch_encryption(
             Err(error) => Some(Some(format!("Backups fail until this is fixed: {error}"))),
         };
         let is_plain = problem == Some(None) && store.blobs.sealed().is_none();
-        let seconds = if is_plain {
-            PLAIN_CHECK_SECONDS
+        let interval = if is_plain {
+            PLAIN_CHECK_INTERVAL
         } else {
-            CHECK_SECONDS
+            CHECK_INTERVAL
         };
         if let Some(problem) = problem {
             let mut known = store
@@ -49,12 +46,7 @@ pub async fn watch_encryption(
             }
             *known = problem;
         }
-        for _ in 0..seconds {
-            tokio::time::sleep(Duration::from_secs(1)).await;
-            if level() != checked_at {
-                break;
-            }
-        }
+        tokio::time::sleep(interval).await;
     }
 }
 
@@ -62,7 +54,6 @@ pub async fn watch_encryption(
 async fn check(
     store: &StoreOfBroker,
     allow_unencrypted: bool,
-    level: FeatureLevel,
 ) -> Result<Option<String>, BlobError> {
     let Some(sealed) = store.blobs.sealed() else {
         if !allow_unencrypted
@@ -74,8 +65,8 @@ async fn check(
         return Ok(None);
     };
     sealed.refresh_keys().await?;
-    // The owner may be another cluster, with an earlier release.
-    if !level.supports(Feature::RandomDataKeys) || store.owned.require(Access::Read).await.is_err()
+    // The owner may be another cluster.
+    if store.owned.require(Access::Read).await.is_err()
     {
         return Ok(None);
     }
@@ -106,7 +97,7 @@ mod tests {
     use crate::store::owner::tests::broker;
 
     #[tokio::test(start_paused = true)]
-    async fn keys_follow_the_level_and_a_removed_one_is_reported() {
+    async fn derived_key_is_replaced_and_a_removed_one_is_reported() {
         let [old, new] = ["b", "c"].map(|digit| MasterKey::parse(&digit.repeat(64)).unwrap());
         let path = format!("sealed-keys/{}", old.id());
         let golden = concat!(
@@ -129,20 +120,19 @@ mod tests {
             owned,
             health: Arc::default(),
         };
-        let watch = |level| {
+        let watch = || {
             tokio::time::timeout(
                 Duration::from_secs(1),
-                watch_encryption(store.clone(), false, move || level),
+                watch_encryption(store.clone(), false),
             )
         };
-        for (level, derived) in [(FeatureLevel::V2, true), (FeatureLevel::V3, false)] {
-            watch(level).await.unwrap_err();
-            assert_eq!(has_derived_data_key(&*plain).await, Ok(derived));
-            assert_eq!(store.health.problem(), None);
-        }
+        assert_eq!(has_derived_data_key(&*plain).await, Ok(true));
+        watch().await.unwrap_err();
+        assert_eq!(has_derived_data_key(&*plain).await, Ok(false));
+        assert_eq!(store.health.problem(), None);
         add_key(&*plain, &old, &new).await.unwrap();
         remove_key(&*plain, &new, &old.id()).await.unwrap();
-        watch(FeatureLevel::V3).await.unwrap_err();
+        watch().await.unwrap_err();
         assert!(store.health.problem().unwrap().contains(&new.id()));
     }
 }

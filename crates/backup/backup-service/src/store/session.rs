@@ -15,7 +15,7 @@ use skep_system::clock::process_nonce;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
-use crate::store::liveness::{ACTIVITY_WAIT, has_ended, last_activity, own_process};
+use crate::store::liveness::{has_ended, own_process};
 
 /// How often the first, the second and every further running member look for a probe.
 pub(super) const POLLS: [Duration; 3] = [
@@ -43,8 +43,6 @@ struct Probe {
     deadline: Instant,
     /// Whether a minority of the same cluster would answer it.
     is_of_minority: bool,
-    /// The log and the last activity of an owner that cannot answer.
-    activity: Option<(String, u64)>,
 }
 
 #[derive(Debug, Default)]
@@ -222,29 +220,19 @@ impl Sessions {
     }
 
     /// The result of the probe so far. The session was read after `read_at`.
-    pub async fn liveness(
-        &self,
-        session: &WriterSession,
-        read_at: Instant,
-    ) -> Result<Liveness, BackupError> {
+    pub fn liveness(&self, session: &WriterSession, read_at: Instant) -> Liveness {
         let Some(probe) = self.state().probe.clone() else {
-            return Ok(Liveness::Unknown);
+            return Liveness::Unknown;
         };
-        let is_active = match &probe.activity {
-            Some((log, before)) => last_activity(&*self.store, log).await? > *before,
-            None if !self.may_run(session) || Bug::OwnerNotProbed.is_planted() => {
-                return Ok(Liveness::Silent);
-            }
-            None => false,
-        };
-        let has_answered = self.may_run(session)
-            && session.revision > probe.revision
-            && session.asked_by.is_none();
-        Ok(match read_at >= probe.deadline {
-            _ if has_answered || is_active => Liveness::Answered,
+        if !self.may_run(session) || Bug::OwnerNotProbed.is_planted() {
+            return Liveness::Silent;
+        }
+        let has_answered = session.revision > probe.revision && session.asked_by.is_none();
+        match read_at >= probe.deadline {
+            _ if has_answered => Liveness::Answered,
             true => Liveness::Silent,
             false => Liveness::Awaited,
-        })
+        }
     }
 
     /// Asks the members whether they run. Returns false if another change came first.
@@ -270,7 +258,7 @@ impl Sessions {
                 true => ANSWER_WAIT_ELSEWHERE,
                 false => ANSWER_WAIT,
             };
-            self.await_owner(session, wait, None);
+            self.await_owner(session, wait);
             self.state()
                 .probe
                 .iter_mut()
@@ -279,20 +267,14 @@ impl Sessions {
         Ok(is_sent)
     }
 
-    /// The probe of a session without running members: an owner of a release without sessions shows
-    /// itself only by its activity.
-    pub fn watch(&self, session: &WriterSession, activity: Option<(String, u64)>) {
-        self.await_owner(session, ACTIVITY_WAIT, activity);
+    /// The probe of a session without running members, which needs no answer.
+    pub fn skip_probe(&self, session: &WriterSession) {
+        self.await_owner(session, ANSWER_WAIT);
     }
 
-    fn await_owner(
-        &self,
-        session: &WriterSession,
-        wait: Duration,
-        activity: Option<(String, u64)>,
-    ) {
+    fn await_owner(&self, session: &WriterSession, wait: Duration) {
         let wait = wait + self.state().latency * ANSWER_REQUESTS;
-        if activity.is_some() || self.may_run(session) {
+        if self.may_run(session) {
             info!(
                 ?wait,
                 "checking whether the owner of the backup store is running"
@@ -302,7 +284,6 @@ impl Sessions {
             revision: session.revision,
             deadline: Instant::now() + wait,
             is_of_minority: false,
-            activity,
         });
     }
 

@@ -10,11 +10,11 @@ use std::process::Command;
 use tempfile::TempDir;
 
 use super::*;
+use crate::barrier::MARKER;
 use crate::files::crash;
-use crate::released::MARKER;
 use crate::{
     Activation, Adopted, DataDir, FenceRecord, Incarnation, Owner, RestoreMarker, RestoreTarget,
-    RoleChange, Stage, StandbyRecord, Switch, consolidate,
+    RoleChange, Stage, StandbyRecord, Switch, migrations,
 };
 
 const TESTDATA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../testdata");
@@ -98,12 +98,8 @@ fn start_with_crashes(layout: &str, decide: impl Fn(&Places)) -> (TempDir, Place
     let before = state(&whole);
     start(&whole).unwrap();
     let after = state(&whole);
-    for is_consolidated in [false, true] {
         for changes in 0.. {
             let (_root, places) = unpack(layout);
-            if is_consolidated {
-                consolidate(&places.data).unwrap();
-            }
             decide(&places);
             let has_crashed = crash::after(changes, || start(&places));
             let (control, found) = (Control::read(&places.data).unwrap(), state(&places));
@@ -112,17 +108,15 @@ fn start_with_crashes(layout: &str, decide: impl Fn(&Places)) -> (TempDir, Place
             } else {
                 assert!(found == before || found == after, "{changes}: {found:?}");
             }
-            assert!(control.sections.is_none() || released::has_barrier(&places.data));
             crash::after(1, || start(&places));
             start(&places).unwrap();
             assert_eq!(state(&places), after, "after {changes} changes");
-            assert_eq!(released::has_barrier(&places.data), is_consolidated);
+            assert!(barrier::exists(&places.data));
             if !has_crashed {
                 assert!(changes > 1);
                 break;
             }
         }
-    }
     (root, whole)
 }
 
@@ -263,7 +257,9 @@ fn adoption_keeps_only_stores_and_replaced_generations() {
     );
     assert!(found.activation.is_some() && !places.data.join("log").exists());
     let aside = places.aside(&places.aside_ids().unwrap()[0]);
-    assert_eq!(aside.kept().unwrap(), unpack("adopting").1.kept().unwrap());
+    let (_original_root, original) = unpack("adopting");
+    assert_eq!(content(&kept(&aside)), content(&kept(&original)));
+    assert_eq!(sections(&kept(&aside)), sections(&kept(&original)));
     decide_seal(&places, true);
     start(&places).unwrap();
     assert_eq!(names(&places.data.join(PARTITIONS)).unwrap(), ["1"]);
@@ -350,20 +346,25 @@ fn offline_restore_is_whole_or_interrupted_after_a_crash() {
     }
 }
 
-#[test]
-fn consolidation_and_its_reversal_survive_crashes() {
+/// Converts a directory with a crash before each change. No file and no section may differ.
+fn convert_with_crashes(unpack: impl Fn() -> (TempDir, Places)) {
+    let state = |places: &Places| {
+        let ids = names(&places.data.join(KEPT)).unwrap().into_iter();
+        let kept = ids.map(|id| places.data.join(KEPT).join(id));
+        let all = kept.chain([places.data.clone()]);
+        Vec::from_iter(all.map(|folder| (sections(&folder), content(&folder))))
+    };
     for changes in 0.. {
-        let (_root, places) = unpack("adopting");
-        let before = sections(&places.data);
-        let has_crashed = crash::after(changes, || {
-            consolidate(&places.data)?;
-            assert!(!places.data.join("owner.json").exists());
-            places.recover_for_rollback()
-        });
-        assert_eq!(sections(&places.data), before);
-        places.recover_for_rollback().unwrap();
-        assert_eq!(released::read_all(&places.data).unwrap(), before);
-        assert!(!released::has_barrier(&places.data));
+        let (_root, places) = unpack();
+        let before = state(&places);
+        let has_crashed = crash::after(changes, || places.recover());
+        assert_eq!(state(&places), before, "after {changes} changes");
+        places.recover().unwrap();
+        assert_eq!(state(&places), before, "after {changes} changes");
+        let files = Command::new("find").arg(&places.data).output().unwrap();
+        assert!(!String::from_utf8(files.stdout).unwrap().contains("owner.json"));
+        assert!(!migrations::has_separate_files(&places.data));
+        assert!(!crash::after(0, || places.recover()), "it happens once");
         if !has_crashed {
             break;
         }
@@ -371,11 +372,42 @@ fn consolidation_and_its_reversal_survive_crashes() {
 }
 
 #[test]
+fn standby_and_retired_generations_survive_their_conversion() {
+    for layout in ["standby", "restored"] {
+        convert_with_crashes(|| unpack(layout));
+    }
+}
+
+#[test]
+fn directory_of_every_release_survives_its_conversion() {
+    for archive in fs::read_dir(format!("{TESTDATA}/previous")).unwrap() {
+        let archive = archive.unwrap().path();
+        convert_with_crashes(|| {
+            let root = tempfile::tempdir().unwrap();
+            let mut tar = Command::new("tar");
+            tar.arg("-xzf").arg(&archive).args(["--exclude=data/log/*", "data"]);
+            assert!(tar.current_dir(&root).status().unwrap().success());
+            let data = root.path().join("data");
+            (root, Places { data, index: None })
+        });
+    }
+}
+
+#[test]
+fn directory_of_a_running_broker_is_not_converted() {
+    let (_root, places) = unpack("restored");
+    let running = fs::File::create(places.data.join(BROKER_LOCK)).unwrap();
+    running.lock().unwrap();
+    let error = places.recover().unwrap_err().to_string();
+    assert!(error.contains("in use"), "{error}");
+    assert!(migrations::has_separate_files(&places.data));
+}
+
+#[test]
 fn concurrent_updates_of_sections_are_all_kept() {
     let (_root, Places { data, .. }) = unpack("restored");
     let _open = DataDir::open(&data).unwrap();
     std::thread::scope(|scope| {
-        scope.spawn(|| consolidate(&data).unwrap());
         scope.spawn(|| {
             for _ in 0..50 {
                 let mut fence = FenceRecord::read(&data).unwrap();
@@ -398,7 +430,6 @@ fn concurrent_updates_of_sections_are_all_kept() {
 fn fence_is_written_again_after_the_reserve_was_released() {
     let (_root, Places { data, .. }) = unpack("restored");
     let _open = DataDir::open(&data).unwrap();
-    consolidate(&data).unwrap();
     std::os::unix::fs::symlink("/dev/full", data.join("control.json.tmp")).unwrap();
     let fence = FenceRecord {
         revision: 7,
@@ -435,7 +466,7 @@ fn copy_is_told_from_a_moved_directory() {
 fn incarnation_outlives_a_damaged_control_file() {
     let (_root, places) = unpack("restored");
     let before = marker(&places);
-    consolidate(&places.data).unwrap();
+    places.recover().unwrap();
     fs::write(places.data.join(CONTROL), "{}").unwrap();
     let error = DataDir::open(&places.data).err().unwrap().to_string();
     assert!(error.contains("remove only this file"), "{error}");
@@ -448,10 +479,6 @@ fn control_file_of_version_1_is_read() {
     let golden = format!("{TESTDATA}/golden/control-v1.json");
     let (_root, places) = unpack("restored");
     decide_undo(&places, "undo");
-    crash::after(2, || start(&places));
-    if std::env::var_os("UPDATE_GOLDEN").is_some() && !Path::new(&golden).exists() {
-        fs::copy(places.data.join(CONTROL), &golden).unwrap();
-    }
     fs::copy(golden, places.data.join(CONTROL)).unwrap();
     places.recover().unwrap();
     assert!(kept(&places).ends_with("undo"));

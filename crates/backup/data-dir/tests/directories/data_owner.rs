@@ -4,7 +4,6 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 use std::fs;
-use std::path::Path;
 
 use skep_data_dir::Owner;
 
@@ -27,31 +26,27 @@ fn owner() -> Owner {
     }
 }
 
+const GOLDEN: &str = include_str!("../../../../../testdata/golden/data-owner-v1.json");
+
 #[test]
-fn version_1_is_still_written_and_read() {
-    let golden =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../testdata/golden/data-owner-v1.json");
+fn version_1_is_read_and_replaced_by_the_next_write() {
     let directory = tempfile::tempdir().unwrap();
     let file = directory.path().join(FILE);
     assert_eq!(Owner::read(directory.path()).unwrap(), None);
+    fs::write(&file, GOLDEN).unwrap();
+    assert_eq!(Owner::read(directory.path()).unwrap(), Some(owner()));
     owner().write(directory.path()).unwrap();
-    if std::env::var_os("WRITE_GOLDEN").is_some() && !golden.exists() {
-        fs::copy(&file, &golden).unwrap();
-    }
-    let expected = fs::read_to_string(golden).unwrap();
-    assert_eq!(fs::read_to_string(&file).unwrap(), expected);
+    assert!(!file.exists());
     assert_eq!(Owner::read(directory.path()).unwrap(), Some(owner()));
 }
 
 #[test]
 fn a_damaged_file_is_named() {
     let directory = tempfile::tempdir().unwrap();
-    owner().write(directory.path()).unwrap();
     let file = directory.path().join(FILE);
-    let written = fs::read_to_string(&file).unwrap();
     for damaged in [
-        &written[..written.len() / 2],
-        &written.replace("bees", "wasps"),
+        &GOLDEN[..GOLDEN.len() / 2],
+        &GOLDEN.replace("bees", "wasps"),
     ] {
         fs::write(&file, damaged).unwrap();
         let error = Owner::read(directory.path()).unwrap_err().to_string();

@@ -10,7 +10,7 @@ use skep_blob::BlobStore;
 use skep_config::BrokerConfig;
 use skep_data_dir::export_position;
 use skep_exporter::Checkpoint;
-use skep_protocol::{Feature, Position};
+use skep_protocol::{FeatureLevel, Position};
 use tracing::warn;
 
 /// Copies those of the timeline with this log. Without one, the broker asks its own store.
@@ -23,7 +23,8 @@ pub async fn carry(
 ) {
     let timeline = timeline_name(0, log.as_bytes()).id;
 
-    let level = Feature::ExporterCheckpoints.level();
+    // Below this level, the store has no checkpoints.
+    let level = FeatureLevel::V4;
     for identity in partitions
         .into_iter()
         .filter(|one| one.state_version >= level.0)

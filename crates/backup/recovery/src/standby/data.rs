@@ -199,10 +199,6 @@ impl Data for StandbyData {
         self.partitions().contains(&id)
     }
 
-    fn can_grow(&self) -> bool {
-        self.is_scalable()
-    }
-
     fn grown_count(&self) -> Option<u32> {
         let layout = self.config.cluster.layout();
         (layout.version > 0).then(|| layout.partition_count())

@@ -286,7 +286,6 @@ impl State {
     /// Shows readers the writer's indexes.
     pub fn publish_indexes(&mut self, writer: &Writer) {
         for (id, index) in &writer.indexes {
-            index.set_feature_level(self.partition_mut(*id).applied.feature_level());
             let failure = index.failure();
             let reader = index.reader().filter(|_| failure.is_none());
             self.partition_mut(*id).index = reader.ok_or_else(|| failure.unwrap_or_default());

@@ -11,7 +11,6 @@ use skep_backup::RestoreError;
 use skep_config::{BrokerConfig, Layout};
 use skep_data_dir::{partition_directory, write_layout};
 use skep_partition::LocalPosition;
-use skep_protocol::Feature;
 use skep_state::{KeyRange, Layer, Op, Read, StateError, Visit};
 use skep_store::PartitionStore;
 use tracing::info;
@@ -51,15 +50,6 @@ impl StandbyData {
             0 => Ok(()),
             _ => write_layout(&self.places.data, Some(&layout)),
         }
-    }
-
-    /// Whether a primary with this data can run with a stored layout.
-    pub(super) fn is_scalable(&self) -> bool {
-        let current = self.current();
-        let state = current.state();
-        let mut levels = (state.partitions.values()).map(|one| one.applied.feature_level());
-        state.partitions.is_empty() && state.head.is_some()
-            || levels.any(|level| level.supports(Feature::ClusterScaling))
     }
 
     /// Creates empty stores for the partitions that a generation lacks in a configuration. Blocks.

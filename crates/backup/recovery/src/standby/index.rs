@@ -26,7 +26,7 @@ use skep_engine::Inventory;
 use skep_exporter::{ExportError, Exported, Exporter as _, Mark, PositionFile, Progress};
 use skep_index::{Index, IndexError, IndexWriter, Settings, given, pinned_mark, pinned_pending};
 use skep_partition::{Bookkeeping, LocalPosition, next_after};
-use skep_protocol::{Feature, FeatureLevel, LogEntry, PartitionId, Position};
+use skep_protocol::{LogEntry, PartitionId, Position};
 use skep_state::{Read, StateError};
 use skep_system::clock::now_ms;
 use skep_system::durable::sync_directory;
@@ -218,7 +218,6 @@ impl IndexFolders {
         let (mut writer, reader) = skep_index::open(
             &self.path(partition, folder),
             Settings {
-                seals: Default::default(),
                 partition,
                 ..self.settings.clone()
             },
@@ -366,13 +365,6 @@ impl FollowedIndex {
     /// Notes that instances may have ended before the state with which it has begun.
     pub fn note_loss(&mut self) {
         self.writer.note_loss();
-    }
-
-    /// Notes the partition's feature level.
-    pub fn set_feature_level(&self, level: FeatureLevel) {
-        if level.supports(Feature::HistorySegments) {
-            self.writer.allow_segments();
-        }
     }
 
     /// Completes the index from the state at its position, if an earlier release wrote it.

@@ -105,7 +105,8 @@ impl StandbyData {
             first_position: partition.applied.position().next(),
             // As in every restored cluster, a floor closes the initial setup.
             key_floor: 1,
-            feature_level: partition.applied.feature_level(),
+            // A standby cannot raise an older state.
+            feature_level: partition.applied.feature_level().max(FeatureLevel::MINIMUM),
         };
         let work = || {
             run(

@@ -5,7 +5,7 @@ use skep_backup::history::Origin;
 use skep_config::BrokerConfig;
 use skep_data_dir::{
     Adopted, DataDirState, Hold, IdentityFile, Owner, Places, RestoreMarker, RoleChange,
-    StandbyRecord, inspect_data_dir, is_rollback_expected,
+    StandbyRecord, inspect_data_dir,
 };
 use skep_partition::Bookkeeping;
 use skep_system::clock::now_ms;
@@ -44,10 +44,7 @@ pub struct Adoption {
 /// standby's if `enabled`. Blocks.
 pub fn settle(config: &BrokerConfig, enabled: bool) -> Result<Role, RestoreError> {
     let (places, mut held) = (places(config), None);
-    match is_rollback_expected(config) {
-        true => places.recover_for_rollback()?,
-        false => places.recover()?,
-    }
+    places.recover()?;
     loop {
         let record = match inspect_data_dir(&places.data) {
             Ok(DataDirState::Standby(record)) if record.change.is_some() => record,

@@ -16,7 +16,7 @@ use skep_data_dir::{
 use skep_engine::tables::checkpoint::Checkpoint;
 use skep_engine::tables::keys;
 use skep_partition::Bookkeeping;
-use skep_protocol::{CheckpointId, CutId, FEATURE_LEVEL_KEY, Feature, Position};
+use skep_protocol::{CheckpointId, CutId, FEATURE_LEVEL_KEY, Position};
 use skep_state::{Layer, Op, StateError};
 use skep_system::clock::now_ms;
 
@@ -88,21 +88,6 @@ impl StandbyData {
     pub async fn join_empty(&self, timeline: &Timeline) -> Result<(), RestoreError> {
         let backup = origin_of(timeline)?.backup_id;
         let base = read_backup(&*self.store, backup, &RetryPolicy::never()).await;
-        let allows_scaling = |(base, _): &(ClusterManifest, _)| {
-            let level = Feature::ClusterScaling.level().0;
-            base.partitions
-                .iter()
-                .any(|one| one.identity.state_version >= level)
-        };
-        let mut is_scalable = self.is_scalable() || base.as_ref().is_ok_and(allows_scaling);
-        if !is_scalable && self.config.partitions_count() < origin_of(timeline)?.partition_count {
-            // A cluster that has grown may have restored a backup from before its upgrade.
-            is_scalable = self
-                .latest_backup()
-                .await?
-                .as_ref()
-                .is_some_and(allows_scaling);
-        }
         let (cluster_id, spread) = match (base, self.current().head()) {
             (Ok((base, _)), _) => (base.cluster_id.clone(), base.message_partitions()),
             // Retention may have deleted that backup. All related timelines spread messages alike.
@@ -117,9 +102,8 @@ impl StandbyData {
             // An interrupted seal may have left it.
             KeptIdentity::remove(&data.places.data)?;
             // The cluster may have grown since its timeline began.
-            let present = is_scalable.then(|| data.config.partitions_count());
-            let count = present.unwrap_or(0).max(marker.partition_count);
-            data.fit_timeline((timeline.number, count), spread, is_scalable)?;
+            let count = data.config.partitions_count().max(marker.partition_count);
+            data.fit_timeline((timeline.number, count), spread)?;
             data.record_seal(&timeline, marker)
         })
         .await
@@ -141,10 +125,9 @@ impl StandbyData {
         &self,
         (number, count): (u32, u32),
         spread: u32,
-        is_scalable: bool,
     ) -> Result<(), RestoreError> {
         let present = self.config.partitions_count();
-        if present > count || present < count && !is_scalable {
+        if present > count {
             let advice = match self.config.cluster.layout().version {
                 0 => format!("Set partitionsCount to {count}"),
                 _ => format!(
@@ -231,7 +214,7 @@ impl StandbyData {
             return Err(generation.give_up("it still has the bookkeeping of a primary"));
         }
         let begin = (timeline.number, origin.partition_count);
-        self.fit_timeline(begin, head.message_partitions, self.is_scalable())?;
+        self.fit_timeline(begin, head.message_partitions)?;
         if generation.state().partitions.len() < self.partitions().len() {
             return Err(generation.give_up("the promotion has added partitions"));
         }

@@ -333,7 +333,7 @@ async fn a_disk_that_refuses_writes_only_delays() {
         assert!(matches!(refused, RestoreError::Disk { .. }), "{refused}");
         assert_eq!(served(&data), before);
     }
-    let next = data.places.data.join("restore-marker.json.tmp");
+    let next = data.places.data.join("control.json.tmp");
     fs::rename(obstacle, &next).unwrap();
     assert!(go(&data, &goal).await.unwrap());
     // The same as a crash after the stores are sealed, and before that is recorded.

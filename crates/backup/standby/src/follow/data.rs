@@ -28,11 +28,6 @@ pub trait Data: Send + Sync + 'static {
         true
     }
 
-    /// Whether it can add the partitions with which a timeline begins. It always follows a growth.
-    fn can_grow(&self) -> bool {
-        false
-    }
-
     /// The number of partitions in its layout, unless that is the configured one.
     fn grown_count(&self) -> Option<u32> {
         None

@@ -260,7 +260,7 @@ impl Follower {
             retry: RetryPolicy::never(),
         };
         let planner = Planner::new(&*self.0.store, Recorded::clone(&view.recorded), search);
-        Ok(planner.growing(self.0.data.can_grow()))
+        Ok(planner.growing())
     }
 
     /// The present number of the standby's partitions.

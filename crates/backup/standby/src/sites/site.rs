@@ -248,7 +248,7 @@ impl Site {
         let old = planned.point.partition_count;
         let mut notes = Vec::new();
         if new > old {
-            notes.push(format!("The number of partitions grows from {old} to {new}, which cannot be reversed. Below feature level 4, the old primary and other standbys can neither follow nor take over until they have partitionsCount={new}"));
+            notes.push(format!("The number of partitions grows from {old} to {new}, which cannot be reversed"));
         }
         if self.options.lease.is_none() && history.current().is_some_and(|one| one.lease_ms > 0) {
             notes.push("Unlike the old primary, this site will run without a lease: zeebe.broker.standby.lease is not set here".to_owned());

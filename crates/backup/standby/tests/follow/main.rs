@@ -237,12 +237,6 @@ fn a_former_primary_continues_from_the_branch_point() {
         assert_eq!((disk.batches(), follower.status().rebases), (vec![5, 8], 0));
         // No backup has the added partition.
         assert_eq!(primary.followed(0).await.1.batches(), [1, 2, 5, 8]);
-
-        let mut wider = primary.child(Cause::Switchover, 9, 10);
-        wider.origin.as_mut().unwrap().partition_count = 4;
-        primary.begin(wider).await;
-        pass(1).await;
-        reports(&follower, "Set partitionsCount to 4");
     });
 }
 

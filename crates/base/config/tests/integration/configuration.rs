@@ -491,10 +491,19 @@ fn users_and_identity_provider_are_read_and_passwords_hidden() {
 }
 
 #[test]
-fn feature_level_can_be_held_from_level_2_on() {
+fn feature_level_can_be_held_from_level_5_on() {
     let read = |level| config("", &[("ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL", level)]);
-    assert_eq!(read("2").unwrap().cluster.max_feature_level, Some(2));
-    assert!(read("1").is_err() && read("old").is_err());
+    assert_eq!(read("5").unwrap().cluster.max_feature_level, Some(5));
+    let refusal = read("4").unwrap_err().to_string();
+    assert!(refusal.contains("stop all brokers"), "{refusal}");
+    assert!(read("old").is_err());
+}
+
+#[test]
+fn single_broker_refuses_incomplete_tls_settings() {
+    let refused = config("", &[("ZEEBE_BROKER_NETWORK_SECURITY_ENABLED", "true")]);
+    let refusal = refused.unwrap_err().to_string();
+    assert!(refusal.contains("zeebe.broker.network.security"), "{refusal}");
 }
 
 #[test]

@@ -53,9 +53,10 @@ fn port_without_credentials_listens_on_loopback() {
 
 #[test]
 fn former_default_in_a_copied_file_opens_nothing() {
-    let earlier = include_str!("../../../../../testdata/releases/0.2.0/application.yaml");
     let edited = properties::application_yaml().replace("    address:\n", "    address: 0.0.0.0\n");
-    for (file, is_chosen) in [(earlier, false), (&edited, true)] {
+    // The files with that default lacked this key.
+    let earlier = edited.replace("trustNetwork:", "#");
+    for (file, is_chosen) in [(&earlier, false), (&edited, true)] {
         let source = Source::new("", file, []).unwrap();
         let address = BrokerConfig::from_source(&source)
             .unwrap()

@@ -30,25 +30,13 @@ fn a_preview() -> Preview {
     }
 }
 
-fn messages() -> Vec<NodeMessage> {
+fn a_status() -> NodeStatus {
     let replica = |partition, role, epoch| ReplicaStatus {
         partition: PartitionId(partition),
         role,
         epoch: Epoch(epoch),
     };
-    vec![
-        NodeMessage::Envelope {
-            target: PartitionId(2),
-            envelope: Envelope {
-                source: PartitionId(1),
-                checkpoint_id: CheckpointId::new(7),
-                generation: 0,
-                body: EnvelopeBody::Acknowledgement { number: 300 },
-                cut: CutId::NONE,
-                channel: None,
-            },
-        },
-        NodeMessage::Status(NodeStatus {
+        NodeStatus {
             host: "broker-1".to_owned(),
             port: 26_501,
             version: "8.6.0".to_owned(),
@@ -70,7 +58,23 @@ fn messages() -> Vec<NodeMessage> {
             message_partitions: 0,
             features: None,
             site: SiteRole::Primary,
-        }),
+        }
+}
+
+/// Those without tagged fields.
+fn messages() -> Vec<NodeMessage> {
+    vec![
+        NodeMessage::Envelope {
+            target: PartitionId(2),
+            envelope: Envelope {
+                source: PartitionId(1),
+                checkpoint_id: CheckpointId::new(7),
+                generation: 0,
+                body: EnvelopeBody::Acknowledgement { number: 300 },
+                cut: CutId::NONE,
+                channel: None,
+            },
+        },
         NodeMessage::JobsAvailable {
             partition: PartitionId(3),
             job_type: "pay".to_owned(),
@@ -234,53 +238,40 @@ fn the_bytes_are_those_of_version_1() {
         let digits = bytes.iter().map(|byte| format!("{byte:02x}"));
         digits.collect::<String>() + "\n"
     };
-    let text: String = samples().iter().map(hex).collect();
-    if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        std::fs::write(path, &text).unwrap();
-    }
+    let mut samples = samples();
+    samples.insert(1, UNTAGGED_STATUS.to_vec());
+    let text: String = samples.iter().map(hex).collect();
     assert_eq!(std::fs::read_to_string(path).unwrap(), text);
 }
 
-/// Earlier versions refuse a status with more bytes than they know, so the number is only sent if
-/// it is needed.
-#[test]
-fn a_status_ends_with_the_partitions_for_messages_if_any() {
-    let mut status = NodeStatus::default();
-    let plain = NodeMessage::Status(status.clone()).encode();
-    status.message_partitions = 2;
-    let message = NodeMessage::Status(status);
-    let encoded = message.encode();
-    assert_eq!(encoded, [&plain[..], &[2]].concat());
-    assert_eq!(NodeMessage::decode(&encoded), Ok(message));
-}
+/// [`a_status`] in the untagged form.
+const UNTAGGED_STATUS: &[u8] = b"\x01\x01\x08broker-1\x85\xcf\x01\x058.6.0\
+    \x03\x01\x00\x03\x02\x01\x90\x03\x03\x02\x00\x02\x0ebroker-0:26502\x0ebroker-2:26502\
+    \x01\x02\x04file\x4d\x90\x03\x09\xa4\x13";
 
 #[test]
-fn feature_levels_look_like_an_exporter_to_earlier_releases() {
-    let levels = FeatureStatus {
-        supported: crate::FeatureLevel(5),
-        allowed: crate::FeatureLevel(4),
-        committed: crate::FeatureLevel(3),
-        is_new: true,
+fn untagged_status_is_read() {
+    let read = NodeMessage::decode(UNTAGGED_STATUS);
+    assert_eq!(read, Ok(NodeMessage::Status(a_status())));
+    let with_levels = [1, 1, 0, 0, 0, 0, 0, 1, 0, 0, 5, 4, 3, 5, 2];
+    let expected = NodeStatus {
+        features: Some(FeatureStatus {
+            supported: crate::FeatureLevel(5),
+            allowed: crate::FeatureLevel(4),
+            committed: crate::FeatureLevel(3),
+            is_new: true,
+        }),
+        site: SiteRole::Standby,
+        message_partitions: 2,
+        ..NodeStatus::default()
     };
-    let mut entry = Vec::new();
-    features::encode(Some(levels), SiteRole::Primary, 0, &mut entry);
-    assert_eq!(entry, [1, 0, 0, 5, 4, 3, 1]);
-    let reader = &mut Reader::new(&entry[1..]);
-    let exporter = ExporterStatus::decode(reader).unwrap();
-    assert!(exporter.partition == PartitionId(0) && reader.is_empty());
-    let NodeMessage::Status(mut status) = messages().remove(1) else {
-        panic!("the second sample is a status");
-    };
-    status.features = Some(levels);
-    let message = NodeMessage::Status(status);
-    assert_eq!(NodeMessage::decode(&message.encode()), Ok(message));
+    let read = NodeMessage::decode(&with_levels);
+    assert_eq!(read, Ok(NodeMessage::Status(expected)));
 }
 
 #[test]
 fn tagged_status_keeps_all_fields_and_skips_unknown_ones() {
-    let NodeMessage::Status(mut status) = messages().remove(1) else {
-        panic!("the second sample is a status");
-    };
+    let mut status = a_status();
     status.site = SiteRole::Standby;
     status.message_partitions = 2;
     status.features = Some(FeatureStatus {
@@ -289,7 +280,7 @@ fn tagged_status_keeps_all_fields_and_skips_unknown_ones() {
         committed: crate::FeatureLevel(4),
         is_new: true,
     });
-    let message = NodeMessage::TaggedStatus(status);
+    let message = NodeMessage::Status(status);
     let with_field_15 = [message.encode(), vec![15 << 3, 1]].concat();
     assert_eq!(NodeMessage::decode(&with_field_15), Ok(message));
 }

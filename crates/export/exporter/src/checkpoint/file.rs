@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 
 use tracing::error;
 
-use super::{Checkpoint, level3};
-use crate::{PositionFile, SinkKind};
+use super::Checkpoint;
+use crate::{PositionFile, SinkKind, migrations};
 
 /// The magic bytes and the version.
 const HEADER: &[u8; 12] = b"SKEPCKP\n\x01\0\0\0";
@@ -22,33 +22,32 @@ const SLOT_BYTES: usize = 4096;
 /// Where a checkpoint is stored, and what was stored last.
 #[derive(Debug)]
 pub(crate) struct CheckpointFile {
-    /// The path of the position of feature level 3. The other files differ in their extension.
+    /// The path of a position. That of a checkpoint differs in its extension.
     path: PathBuf,
     form: Form,
-    is_upgraded: bool,
     stored: Option<Checkpoint>,
 }
 
 #[derive(Debug)]
 enum Form {
     Slots(Slots),
-    Level3(SinkKind),
     /// A consumer on this node needs only its place in the log.
     Position(PositionFile),
 }
 
 impl CheckpointFile {
-    /// Reads the checkpoint of an exporter, in whichever form it has.
+    /// Reads the checkpoint of an exporter, and creates it if there is none.
     pub fn open(path: &Path, kind: SinkKind) -> io::Result<(CheckpointFile, Checkpoint)> {
-        let (form, checkpoint) = match Slots::open(path)? {
-            Some((slots, checkpoint)) => {
-                // The migration may have been interrupted.
-                level3::remove(path)?;
-                (Form::Slots(slots), checkpoint)
+        let (slots, checkpoint) = match Slots::open(path)? {
+            Some(opened) => opened,
+            None => {
+                let checkpoint = migrations::read(path, kind)?;
+                (Slots::create(path, &checkpoint)?, checkpoint)
             }
-            None => (Form::Level3(kind), level3::read(path, kind)?),
         };
-        Ok((CheckpointFile::new(path, form), checkpoint))
+        // Also completes a conversion that was interrupted.
+        migrations::remove(path)?;
+        Ok((CheckpointFile::new(path, Form::Slots(slots)), checkpoint))
     }
 
     /// Reads the position of a consumer that has no sink.
@@ -66,36 +65,23 @@ impl CheckpointFile {
         CheckpointFile {
             path: path.to_owned(),
             form,
-            is_upgraded: false,
             stored: None,
         }
-    }
-
-    /// Lets the next write replace the files of feature level 3.
-    pub const fn upgrade(&mut self) {
-        self.is_upgraded = true;
     }
 
     /// The file that an error should name.
     pub fn path(&self) -> PathBuf {
         match self.form {
             Form::Slots(_) => self.path.with_extension(EXTENSION),
-            _ => self.path.clone(),
+            Form::Position(_) => self.path.clone(),
         }
     }
 
     /// Stores a checkpoint durably, unless it is stored already.
     pub fn store(&mut self, checkpoint: &Checkpoint) -> io::Result<()> {
         match &mut self.form {
-            Form::Level3(_) if self.is_upgraded => {
-                self.form = Form::Slots(Slots::create(&self.path, checkpoint)?);
-                level3::remove(&self.path)?;
-            }
             _ if self.stored.as_ref() == Some(checkpoint) => return Ok(()),
             Form::Slots(slots) => slots.write(checkpoint)?,
-            Form::Level3(kind) => {
-                level3::write(&self.path, *kind, checkpoint, self.stored.as_ref())?;
-            }
             Form::Position(file) => file.save(checkpoint.progress, checkpoint.mark)?,
         }
         self.stored = Some(checkpoint.clone());

@@ -91,14 +91,6 @@ impl Status {
             .ok_or(ExportError::Stopped)
     }
 
-    /// Lets the next write replace the files of feature level 3.
-    pub fn upgrade(&self) {
-        lock(&self.file)
-            .iter_mut()
-            .flatten()
-            .for_each(CheckpointFile::upgrade);
-    }
-
     /// Notes the id of the machine and directory, before the exporter runs.
     pub fn set_volume(&self, volume: u64) {
         self.edit(|own| own.move_to(volume));

@@ -186,7 +186,7 @@ fn files_from_before_a_restore_are_left_alone() {
     worker.flush(Phase::Exporting).unwrap();
     let (before, content) = (place.files(), fs::read(&place.files()[0]).unwrap());
     // As after a restore: the position is gone, and the log starts again at the backup.
-    fs::remove_file(place.directory.path().join("position")).unwrap();
+    fs::remove_file(place.directory.path().join("position.checkpoint")).unwrap();
     let restored = Log::default();
     restored.epoch();
     restored.batch(2);

@@ -45,8 +45,10 @@ pub struct Replica {
 
 impl Replica {
     fn new() -> Replica {
-        let (directory, storage) = new(Settings::default());
-        storage.shared.settings.seals.store(true, Ordering::Relaxed);
+        let (directory, storage) = new(Settings {
+            seals: true,
+            ..Settings::default()
+        });
         Replica {
             directory,
             storage,
@@ -172,25 +174,6 @@ fn replicas_have_equal_segments_whenever_they_flush_seal_and_crash() {
         assert!(rows(&replica.storage) == expected, "seed {seed}");
         assert!(replica.segments() == late.segments(), "seed {seed}");
     }
-}
-
-#[test]
-fn nothing_is_sealed_below_the_feature_level() {
-    let mut replica = Replica::new();
-    replica
-        .storage
-        .shared
-        .settings
-        .seals
-        .store(false, Ordering::Relaxed);
-    replica.run(0..300);
-    replica.settle();
-    let manifest = crate::manifest::path(
-        replica.directory.path(),
-        replica.storage.flush().unwrap().0[0],
-    );
-    assert_eq!(std::fs::read(manifest).unwrap()[8], 1);
-    assert!(replica.segments().is_empty());
 }
 
 #[test]

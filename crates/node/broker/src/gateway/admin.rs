@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use skep_admin::conditions::{Condition, Kind};
-use skep_admin::{GetStandby, RequestError};
+use skep_admin::GetStandby;
 use skep_cluster::access_checks::AccessChecks;
 use skep_cluster::router::Router;
 use skep_cluster::topology::ClusterView;
@@ -49,7 +49,7 @@ impl GatewayAdmin {
                 Ok(status) => {
                     status.active || is_degraded && (was_confirmed || status.timeline.is_some())
                 }
-                Err(error) => was_confirmed || error == RequestError::Unsupported,
+                Err(_) => was_confirmed,
             };
             self.is_confirmed.store(is_confirmed, Ordering::Relaxed);
             tokio::time::sleep(SITE_INTERVAL).await;

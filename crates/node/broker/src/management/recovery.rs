@@ -119,20 +119,6 @@ pub async fn assess(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryS
     {
         problem.push_str(". Base backups begin at feature level 6: finish the upgrade, or run 'skep backup take'");
     }
-    let has_files = || {
-        std::fs::read_dir(node.data.join("documents")).is_ok_and(|mut files| files.next().is_some())
-    };
-    if status.problem.is_none()
-        && !node
-            .router
-            .view
-            .feature_level()
-            .supports(Feature::ReplicatedDocuments)
-        && has_files()
-    {
-        status.problem = Some("Uploaded documents are in no backup below feature level 3. Upgrade all brokers, and unset zeebe.broker.cluster.maxFeatureLevel".to_owned());
-        status.milliseconds_behind = None;
-    }
     node.metrics.kept.set_recovery(Some(status.clone()));
     Ok(status)
 }

@@ -488,8 +488,9 @@ impl Service for AdminService {
         Ok(self.node.exporter_control.directives())
     }
 
-    async fn sync_exporters(&self, request: admin::SyncExporters) -> Reply<BrokerExporters> {
-        Ok(self.node.exporter_control.sync(request.directives).await)
+    async fn sync_exporters(&self, _: admin::SyncExporters) -> Reply<BrokerExporters> {
+        let exporters = self.node.exporter_control.local();
+        Ok(BrokerExporters { exporters })
     }
 
     async fn list_pollers(&self, _: admin::ListPollers) -> Reply<admin::pollers::PollerReport> {

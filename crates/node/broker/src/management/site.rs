@@ -15,7 +15,7 @@ use skep_cluster::fence::{self, FenceFile};
 use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
-use skep_protocol::{CutId, Feature, Fence, NodeId, PartitionId};
+use skep_protocol::{CutId, Fence, NodeId, PartitionId};
 use skep_recovery::in_place::InPlace;
 use skep_recovery::standby::{Adoption, adopt};
 use skep_standby::sites::{Primary, SUPERSEDED, Watch, WatchOptions};
@@ -308,17 +308,7 @@ impl Primary for Member {
     }
 
     fn prepare(&self) -> BoxFuture<'_, Result<(), String>> {
-        Box::pin(async {
-            if !self
-                .router
-                .view
-                .feature_level()
-                .supports(Feature::SiteFence)
-            {
-                return Err("it is below feature level 3. Upgrade all its brokers, and unset zeebe.broker.cluster.maxFeatureLevel".to_owned());
-            }
-            self.drain(Fence::default()).await.map(drop)
-        })
+        Box::pin(async { self.drain(Fence::default()).await.map(drop) })
     }
 
     fn drain(&self, fence: Fence) -> BoxFuture<'_, Result<CutId, String>> {

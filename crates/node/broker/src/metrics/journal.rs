@@ -11,7 +11,6 @@ use crate::metrics::labels::{OfPartition, register, store};
 /// Updated at each scrape.
 pub(crate) struct JournalMetrics {
     lag: Family<OfPartition, Gauge>,
-    seconds_behind: Family<OfPartition, Gauge>,
     bytes_behind: Family<OfPartition, Gauge>,
     failing: Family<OfPartition, Gauge>,
     segments: Family<OfPartition, Counter>,
@@ -30,11 +29,6 @@ impl JournalMetrics {
                 registry,
                 "skep_backup_archive_lag_seconds",
                 "Age of the oldest acknowledged work that cannot be restored",
-            ),
-            seconds_behind: gauge(
-                registry,
-                "skep_journal_seconds_behind",
-                "The same as skep_backup_archive_lag_seconds",
             ),
             bytes_behind: gauge(
                 registry,
@@ -73,7 +67,7 @@ impl JournalMetrics {
             None => Some(skep_system::clock::now_ms().saturating_sub(status.restore_point_ms?)),
         });
         let lost = lost_ms.map_or(0, |ms| ms.div_ceil(1_000));
-        for gauges in [&self.lag, &self.seconds_behind, &self.bytes_behind] {
+        for gauges in [&self.lag, &self.bytes_behind] {
             gauges.clear();
         }
         for stats in local.journals.stats() {
@@ -86,10 +80,6 @@ impl JournalMetrics {
             // An alert on the lag must not end because the partition has lost its leader.
             if stats.leads || !local.partitions.is_led(stats.partition) {
                 set(&self.lag, lost.max(stats.progress.lag_ms / 1_000));
-                set(
-                    &self.seconds_behind,
-                    lost.max(stats.progress.lag_ms / 1_000),
-                );
             }
             if stats.leads {
                 set(&self.bytes_behind, stats.pending_bytes);

@@ -10,7 +10,7 @@ use skep_partition::Event;
 use skep_protocol::node_message::SiteRole;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{Identity, IdentityKind, Protection};
-use skep_protocol::{Command, Feature, IdentityIntent, Key, PartitionId};
+use skep_protocol::{Command, IdentityIntent, Key, PartitionId};
 use tokio::time::timeout;
 
 /// How long a partition may take to answer.
@@ -35,12 +35,6 @@ pub(super) async fn read(router: &Router) -> Option<Protection> {
         SiteRole::Standby => (1..=topology.partition_count()).collect(),
         _ => router.view.led(),
     };
-    // Brokers of these levels store no directory, and may not understand the query.
-    if !topology.leader_nodes().is_empty()
-        && !router.view.feature_level().supports(Feature::Identity)
-    {
-        return Some(Protection::default());
-    }
     let query = query().into_query();
     for id in partitions {
         let asking = Brokers::dry_run(router, PartitionId(id), &query);
@@ -87,10 +81,7 @@ pub(super) async fn flush(router: &Router, flushed: &mut Protection) {
 
 /// Adds and removes checks. Returns whether that is committed.
 pub(super) async fn write(router: &Router, enabled: Protection, disabled: Protection) -> bool {
-    let view = &router.view;
-    if !view.feature_level().supports(Feature::RecordedProtection)
-        || view.topology().require_primary().is_err()
-    {
+    if router.view.topology().require_primary().is_err() {
         return false;
     }
     let mut value = Identity::default();

@@ -25,7 +25,7 @@ use super::checks::check_owner;
 /// How often the peers' roles and the primary's access checks are examined without other news.
 const LOOK_INTERVAL: Duration = Duration::from_millis(200);
 
-const BESIDE_PRIMARY: &str = "This broker is a standby, but another broker of its cluster runs as a primary. If this one belongs to the primary and has lost its disk, it rejoins by itself. Beside an earlier release, stop it, move the content of its data directory aside, and start it once with zeebe.broker.standby.enabled=false. It then copies its data from the other replicas";
+const BESIDE_PRIMARY: &str = "This broker is a standby, but another broker of its cluster runs as a primary. If this one belongs to the primary and has lost its disk, it rejoins by itself";
 
 /// The parts of a standby broker.
 pub struct Standby {

@@ -19,7 +19,7 @@ use skep_backup_service::settings::BackupSettings;
 use skep_consumers::index::pins::Pins;
 use skep_engine::tables::backups;
 use skep_partition::FrozenBackup;
-use skep_protocol::{CheckpointId, Feature, FeatureLevel};
+use skep_protocol::{CheckpointId, FeatureLevel};
 use skep_state::{FlushTicket, StateError};
 use skep_system::VERSION;
 use skep_system::clock::now_ms;
@@ -311,11 +311,10 @@ impl BackupParts {
     /// The files of the index at the checkpoint, if the backup can have them.
     async fn index_at(&self, backup: &FrozenBackup, hurry: &Cancel) -> Option<Arc<IndexFiles>> {
         let pins = self.pins.as_ref()?;
-        let seals = FeatureLevel(backup.state_version).supports(Feature::HistorySegments);
         let found = tokio::select! {
             biased;
             () = hurry.cancelled() => Err("a newer backup has begun".to_owned()),
-            found = pins.at(backup.checkpoint_id, backup.position, seals.then_some(backup.time)) => found,
+            found = pins.at(backup.checkpoint_id, backup.position, backup.time) => found,
         };
         let found = found.inspect_err(|reason| goes_without_index(backup, reason));
         let (files, pending) = found.ok()?;
@@ -421,7 +420,7 @@ impl BackupParts {
     pub fn partition_count(&self, backup: &FrozenBackup) -> Result<u32, StateError> {
         let routing = self.settings.cluster.layout().routing;
         let recorded = backups::get(&backup.view, backup.checkpoint_id)?;
-        let unrecorded = match backup.state_version >= Feature::ClusterScaling.level().0 {
+        let unrecorded = match backup.state_version >= FeatureLevel::V4.0 {
             true => routing.message_partitions,
             false => routing.active_partitions,
         };
@@ -524,7 +523,7 @@ mod tests {
         let parts = parts_in(Arc::new(MemoryBlobStore::new()));
         let cluster = &parts.settings.cluster;
         cluster.set_layout(cluster.configured.clone().with_partitions(3));
-        let state_version = Feature::ClusterScaling.level().0;
+        let state_version = FeatureLevel::V4.0;
         for (id, expected) in [(1, (1, None)), (3, (3, Some(1)))] {
             let backup = FrozenBackup {
                 partition: PartitionId(id),

@@ -25,10 +25,6 @@ impl Collecting for Scripted {
         self.is_restoring
     }
 
-    async fn cascades(&self) -> bool {
-        true
-    }
-
     async fn uncollected(&self) -> Vec<Uncollected> {
         std::mem::take(&mut self.waiting.borrow_mut())
     }

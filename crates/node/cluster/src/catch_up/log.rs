@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use prost::Message as _;
 use skep_exporter::{OtherReplica, OtherReplicas, Progress, Retained};
-use skep_protocol::{Epoch, Feature, Index, NodeId, PartitionId, Position, Sequence};
+use skep_protocol::{Epoch, Index, NodeId, PartitionId, Position, Sequence};
 use tokio::runtime::Handle;
 
 use crate::catch_up::Transfers;
@@ -14,7 +14,6 @@ use crate::catch_up::error::{TransferError, WireError};
 use crate::catch_up::fetch::Leader;
 use crate::catch_up::others::Others;
 use crate::catch_up::wire::{ExportPosition, LogEntries, LogWanted, Question};
-use crate::topology::ClusterView;
 
 /// Short, because a broker that stops waits for its exporters, which retry anyway.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -55,8 +54,6 @@ pub(super) async fn answer(
 pub struct RemoteLogs {
     /// The replicas.
     pub others: Others,
-    /// Provides the feature level.
-    pub view: Arc<ClusterView>,
     /// Runs the requests of exporter threads.
     pub runtime: Handle,
 }
@@ -67,7 +64,6 @@ impl OtherReplicas for RemoteLogs {
             partition: self.others.partition,
             node,
             connection: (self.others.connect)(node),
-            view: Arc::clone(&self.view),
             runtime: self.runtime.clone(),
         });
         logs.map(|log| Arc::new(log) as _).collect()
@@ -79,7 +75,6 @@ struct RemoteLog {
     partition: PartitionId,
     node: NodeId,
     connection: Arc<dyn Leader>,
-    view: Arc<ClusterView>,
     runtime: Handle,
 }
 
@@ -108,11 +103,6 @@ impl RemoteLog {
 impl OtherReplica for RemoteLog {
     fn read(&self, exporter: &str, from: Index) -> Result<Retained, String> {
         let node = self.node;
-        if !self.view.feature_level().supports(Feature::RemoteLogReads) {
-            return Err(format!(
-                "broker {node} cannot be asked until all brokers are upgraded"
-            ));
-        }
         let fetched = self.runtime.block_on(self.fetch(exporter, from));
         fetched.map_err(|error| format!("broker {node}: {error}"))
     }

@@ -8,7 +8,7 @@ use futures::future::join_all;
 use prost::Message as _;
 use skep_config::Layout;
 use skep_protocol::quorum;
-use skep_protocol::{CutId, Feature, Fence, NodeId};
+use skep_protocol::{CutId, Fence, NodeId};
 use thiserror::Error;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, info};
@@ -39,9 +39,6 @@ pub enum Scope {
 /// Why acknowledged work may be missing from the archive.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum DrainError {
-    /// Brokers of an earlier release do not take part in a drain.
-    #[error("not all brokers are known to be upgraded")]
-    FeatureLevel,
     /// Too many replicas are stopped.
     #[error("partition {0} has no quorum")]
     NoQuorum(u32),
@@ -73,7 +70,7 @@ pub async fn drain(
     layout: &Layout,
     scope: Scope,
 ) -> Result<Option<CutId>, DrainError> {
-    let result = async { Drain::new(router, layout, scope)?.run().await }.await;
+    let result = Drain::new(router, layout, scope).run().await;
     match &result {
         Ok(_) => info!("all partitions have archived the final cut"),
         Err(reason) => error!(
@@ -87,7 +84,7 @@ pub async fn drain(
 /// Archives the work acknowledged so far without stopping, and returns a cut after it that all
 /// partitions have archived. If `fence` is on, every partition has applied it before that cut.
 pub async fn flush(router: &Router, layout: &Layout, fence: Fence) -> Result<CutId, DrainError> {
-    let mut drain = Drain::new(router, layout, Scope::Nobody)?;
+    let mut drain = Drain::new(router, layout, Scope::Nobody);
     drain.request.fence = Some(fence);
     let needed = drain.archive().await?;
     // The id of a cut is its time, and the needed one may be as old as the last work.
@@ -97,7 +94,7 @@ pub async fn flush(router: &Router, layout: &Layout, fence: Fence) -> Result<Cut
 
 /// The latest cut, if all partitions have archived it and have done no work since.
 pub async fn idle_cut(router: &Router, layout: &Layout) -> Option<CutId> {
-    let mut drain = Drain::new(router, layout, Scope::Nobody).ok()?;
+    let mut drain = Drain::new(router, layout, Scope::Nobody);
     drain.request.fence = Some(Fence::default());
     drain.send().await;
     let leaders = drain.leaders().ok()?;
@@ -108,13 +105,11 @@ pub async fn idle_cut(router: &Router, layout: &Layout) -> Option<CutId> {
 
 /// Tells the other brokers this one's fence, and adopts theirs.
 pub(crate) async fn exchange_fence(router: &Router) {
-    if router.view.feature_level().supports(Feature::SiteFence) {
         let request = Request {
             fence: Some(router.local.fence.get()),
             ..Request::default()
         };
         ask_others(router, &request).await;
-    }
 }
 
 /// The answer of each connected broker, if it comes in time.
@@ -145,12 +140,8 @@ struct Drain<'a> {
 }
 
 impl<'a> Drain<'a> {
-    fn new(router: &'a Router, layout: &'a Layout, scope: Scope) -> Result<Drain<'a>, DrainError> {
-        let is_alone = router.nodes.brokers().is_empty();
-        if !is_alone && !router.view.feature_level().supports(Feature::SiteFence) {
-            return Err(DrainError::FeatureLevel);
-        }
-        Ok(Drain {
+    fn new(router: &'a Router, layout: &'a Layout, scope: Scope) -> Drain<'a> {
+        Drain {
             router,
             layout,
             scope,
@@ -158,7 +149,7 @@ impl<'a> Drain<'a> {
             is_closed: false,
             request: Request::default(),
             answers: BTreeMap::new(),
-        })
+        }
     }
 
     async fn run(&mut self) -> Result<Option<CutId>, DrainError> {

@@ -28,11 +28,7 @@ pub(super) fn stop_obstacles(config: &BrokerConfig, reports: &Reports, broker: u
 
 /// Why the others, although they have the votes, could not elect a leader without this broker.
 pub(super) fn link_obstacles(config: &BrokerConfig, reports: &Reports, broker: u32) -> Vec<String> {
-    // Reports are some seconds old, and that of an earlier release names no connections.
-    let reaches = |one: u32, other: u32| {
-        let report = &reports[&one];
-        report.is_partial || report.connected.contains(&other)
-    };
+    let reaches = |one: u32, other: u32| reports[&one].connected.contains(&other);
     let kept = groups(config).filter(|group| group.brokers.contains(&broker));
     kept.filter_map(|group| {
         let (id, mut voters) = (group.id, group.brokers.clone());

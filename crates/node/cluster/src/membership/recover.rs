@@ -153,11 +153,6 @@ impl Membership {
         if self.router.view.led().len() as u32 == self.config.partitions_count() {
             return Some("No recovery is needed: every partition has a leader".to_owned());
         }
-        if let Some((broker, _)) = reports.iter().find(|(_, it)| it.is_partial) {
-            return Some(format!(
-                "Broker {broker} runs an earlier release; upgrade it first"
-            ));
-        }
         if self.report().has_diverged {
             return Some(format!(
                 "This broker has work that the others lack. {DIVERGED}"

@@ -75,9 +75,6 @@ pub(super) struct Report {
     pub empty_start: EmptyStart,
     pub marker: Option<RestoreMarker>,
     pub store_owner: Option<StoreOwner>,
-    /// Whether it runs an earlier release, of which only the votes are known.
-    #[serde(skip)]
-    pub is_partial: bool,
 }
 
 /// Reports by node id.
@@ -114,15 +111,6 @@ impl Replica {
             votes: !raft.is_non_voting() && standing.requires.is_some_and(|it| it <= standing.last),
             last: pair(standing.last),
             requires: standing.requires.map(pair),
-            lacks_index: false,
-        }
-    }
-
-    pub fn voter(last: (u64, u64)) -> Replica {
-        Replica {
-            votes: true,
-            last,
-            requires: Some((0, 0)),
             lacks_index: false,
         }
     }

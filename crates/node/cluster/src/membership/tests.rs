@@ -34,7 +34,9 @@ fn reports(letters: &str) -> Reports {
             },
             _ => Replica {
                 lacks_index: letter == 'i',
-                ..Replica::voter((2, 9))
+                votes: true,
+                last: (2, 9),
+                requires: Some((0, 0)),
             },
         };
         let report = Report {

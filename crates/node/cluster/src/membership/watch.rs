@@ -227,7 +227,6 @@ impl Membership {
         let is_own_data = self.is_standby() || self.router.nodes.ownership().is_some();
         let log = model.store_owner.as_ref().map(|owner| owner.key.as_str());
         is_own_data
-            && !model.is_partial
             && match model.is_standby {
                 true => self.config.backup.continuous.is_some(),
                 false => self.host.may_join(log),

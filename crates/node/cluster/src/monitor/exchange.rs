@@ -37,7 +37,7 @@ pub async fn run(router: &Router, is_broker: bool) {
             observed.is_time_disputed = false;
             (observed.own.is_clock_confirmed, observed.own.is_clock_wrong) = (false, false);
         }
-        // An earlier release refuses the request.
+        // A node that is stopping refuses the request.
         let is_refused = answers
             .iter()
             .any(|it| matches!(it, Err(Some(RequestError::Refused { .. }))));

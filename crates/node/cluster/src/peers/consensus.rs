@@ -11,10 +11,18 @@ use skep_raft::{FetchedContent, Offer, PeerError, RaftPeers};
 use skep_transport::{RequestError, SendError};
 
 use super::{CONSENSUS, Peers};
-use crate::catch_up::{fetch, serve};
+use crate::catch_up::{Transfers, fetch, serve};
+use crate::topology::ClusterView;
 
 /// The connections to other nodes, as a partition's consensus uses them.
-pub struct Members(pub Arc<Peers>);
+pub struct Members {
+    /// The connections.
+    pub nodes: Arc<Peers>,
+    /// Tells which brokers may take part.
+    pub view: Arc<ClusterView>,
+    /// Moves snapshots.
+    pub transfers: Arc<Transfers>,
+}
 
 impl RaftPeers for Members {
     fn call(
@@ -24,19 +32,19 @@ impl RaftPeers for Members {
         request: Bytes,
         time_limit: Duration,
     ) -> BoxFuture<'static, Result<Bytes, PeerError>> {
-        let (Some(transport), Ok(node)) = (self.0.transport.get(), u32::try_from(target)) else {
+        let node = u32::try_from(target).ok().map(NodeId);
+        let node = node.filter(|node| self.view.may_replicate_with(*node));
+        let Some((transport, node)) = self.nodes.transport.get().zip(node) else {
             return async { Err(PeerError::NotConnected) }.boxed();
         };
         let request = node_message::encode_raft(PartitionId(group), &request);
         // Queued here and not when the future is first polled, so that calls keep their order.
-        let answer = transport.request(NodeId(node), CONSENSUS, request.into(), time_limit);
+        let answer = transport.request(node, CONSENSUS, request.into(), time_limit);
         answer.map(|answer| answer.map_err(peer_error)).boxed()
     }
 
     fn offer(&self, group: u32) -> BoxFuture<'static, Result<Offer, String>> {
-        let Some(transfers) = self.0.transfers.get().cloned() else {
-            return async { Err("the node has just started".to_owned()) }.boxed();
-        };
+        let transfers = Arc::clone(&self.transfers);
         async move {
             let offered = serve::offer(&transfers, PartitionId(group)).await;
             offered.map_err(|error| error.to_string())
@@ -50,11 +58,11 @@ impl RaftPeers for Members {
         from: u64,
         ticket: Bytes,
     ) -> BoxFuture<'static, Result<Box<dyn FetchedContent>, String>> {
-        let (Some(transfers), Ok(node)) = (self.0.transfers.get().cloned(), u32::try_from(from))
-        else {
-            return async { Err("the node has just started".to_owned()) }.boxed();
+        let Ok(node) = u32::try_from(from) else {
+            return async move { Err(format!("there is no broker {from}")) }.boxed();
         };
-        let (nodes, node) = (Arc::clone(&self.0), NodeId(node));
+        let transfers = Arc::clone(&self.transfers);
+        let (nodes, node) = (Arc::clone(&self.nodes), NodeId(node));
         async move {
             let leader = nodes.content_of(node);
             let fetched = fetch::fetch(&transfers, leader, PartitionId(group), node, &ticket).await;
@@ -66,8 +74,8 @@ impl RaftPeers for Members {
 
     fn is_patient_with(&self, member: u64) -> bool {
         let is_member = |node: &NodeId| u64::from(node.0) == member;
-        self.0.is_short_of_cpu.load(Ordering::Relaxed)
-            && self.0.connected_brokers().iter().any(is_member)
+        self.nodes.is_short_of_cpu.load(Ordering::Relaxed)
+            && self.nodes.connected_brokers().iter().any(is_member)
     }
 
     fn has_commands(&self) -> bool {
@@ -75,7 +83,7 @@ impl RaftPeers for Members {
     }
 
     fn turn(&self, _group: u32, bytes: usize) -> BoxFuture<'static, ()> {
-        self.0.turns.clone().wait(bytes).boxed()
+        self.nodes.turns.clone().wait(bytes).boxed()
     }
 }
 

@@ -4,14 +4,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use skep_protocol::node_message::NodeStatus;
-use skep_protocol::{Feature, NodeId};
+use skep_protocol::NodeId;
 use skep_record::Register;
 use skep_record::limits::REQUEST_TIMEOUT;
 use skep_transport::GATEWAY_MIN;
 
 use super::{NEWS, NodeHandler, Peers};
-use crate::feature_level::reported_in;
 use crate::record::wire;
 
 impl Peers {
@@ -52,14 +50,6 @@ impl Peers {
 impl NodeHandler {
     pub(super) fn register(&self) -> Option<Arc<Register>> {
         self.nodes.upgrade()?.record().cloned()
-    }
-
-    /// A broker's status tells whether it understands the record's messages.
-    pub(super) fn note_release(&self, from: NodeId, status: &NodeStatus) {
-        if let Some(register) = self.register() {
-            let level = reported_in(status).supported;
-            register.identified(from.0, !level.supports(Feature::ClusterRecord));
-        }
     }
 
     pub(super) fn answer_record(

@@ -2,14 +2,11 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use skep_consumers::exporters::Exporters;
-use skep_protocol::node_message::{NodeMessage, NodeStatus};
-use skep_protocol::{Feature, FeatureLevel};
-use skep_transport::{GATEWAY_MIN, Transport};
+use skep_protocol::node_message::NodeMessage;
 use tokio::sync::watch;
 
-use super::{NEWS, Peers, STATUS_INTERVAL};
+use super::{Peers, STATUS_INTERVAL};
 use crate::local_partitions::LocalPartitions;
 use crate::topology::ClusterView;
 
@@ -24,10 +21,6 @@ pub async fn tell_status(
         // Registered before the check, so that no change in between is missed.
         let mut changed = std::pin::pin!(view.changed.notified());
         changed.as_mut().enable();
-        nodes.unasked.ask(nodes.ownership(), |node| {
-            let nodes = Arc::clone(&nodes);
-            async move { nodes.call_roll(node).await }
-        });
         nodes.note_led(&view).await;
         if let Some(mut status) = view.own_status() {
             if let Some(exporters) = &exporters {
@@ -35,7 +28,7 @@ pub async fn tell_status(
             }
             let archives = local.journals.durable(|partition| view.leads(partition));
             status.exporters.extend(archives);
-            nodes.tell_status(status, view.feature_level());
+            nodes.tell_all(&NodeMessage::Status(status));
         }
         tokio::select! {
             () = changed => {}
@@ -43,20 +36,6 @@ pub async fn tell_status(
             () = tokio::time::sleep(STATUS_INTERVAL) => {}
             // An error means that the broker is gone.
             _ = stopped.wait_for(|stopped| *stopped) => return,
-        }
-    }
-}
-
-impl Peers {
-    /// The level says nothing about standalone gateways, so they get the untagged form.
-    fn tell_status(&self, status: NodeStatus, level: FeatureLevel) {
-        let untagged = Bytes::from(NodeMessage::Status(status.clone()).encode());
-        let tagged = Bytes::from(NodeMessage::TaggedStatus(status).encode());
-        let connected = self.transport.get().map(Transport::connected);
-        for node in connected.unwrap_or_default() {
-            let reads_tags = node < GATEWAY_MIN && level.supports(Feature::TaggedNodeStatus);
-            let message = if reads_tags { &tagged } else { &untagged };
-            self.tell(node, NEWS, message.clone());
         }
     }
 }

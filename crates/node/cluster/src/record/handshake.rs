@@ -79,7 +79,7 @@ pub struct PeerIdentities {
 }
 
 impl PeerIdentities {
-    /// Checks a broker by its message. Earlier releases send none.
+    /// Checks a broker by its message. One without a directory of its own sends none.
     ///
     /// # Errors
     /// Why the two brokers do not belong together.
@@ -132,29 +132,26 @@ mod tests {
     use skep_config::{BrokerConfig, Source};
 
     use super::*;
-    use skep_data_dir::DataDir;
+    use skep_data_dir::{DataDir, Owner};
 
-    /// A directory that knows a different directory for the broker with this one.
-    fn directory(
-        place: &tempfile::TempDir,
-        name: &str,
-        known: Option<(u32, &str)>,
-    ) -> Arc<Ownership> {
+    /// A directory that knows these directories of other brokers.
+    fn directory(place: &tempfile::TempDir, name: &str, known: &[(u32, &str)]) -> Arc<Ownership> {
         let data = DataDir::open(&place.path().join(name)).unwrap();
         let source = Source::new("", "", [] as [(String, String); 0]).unwrap();
         let config = BrokerConfig::from_source(&source).unwrap();
-        let ownership = Ownership::establish(&data, &config).unwrap();
-        if let Some((node, directory)) = known {
-            ownership.note_other(node, directory.to_owned());
-        }
-        Arc::new(ownership)
+        Ownership::establish(&data, &config).unwrap().write();
+        let mut owner = Owner::read(data.path()).unwrap().unwrap();
+        let known = known.iter().map(|(node, id)| (*node, (*id).to_owned()));
+        owner.others.extend(known);
+        owner.write(data.path()).unwrap();
+        Arc::new(Ownership::establish(&data, &config).unwrap())
     }
 
     #[test]
     fn cluster_ids_decide_whatever_the_brokers_remember() {
         let place = tempfile::tempdir().unwrap();
         let recorded = |name, cluster: &str, partner: Option<u32>| {
-            let ownership = directory(&place, name, None);
+            let ownership = directory(&place, name, &[]);
             let mut acceptor = ownership.record();
             let record = acceptor.chosen.insert(Default::default());
             record.cluster_id = cluster.to_owned();
@@ -165,7 +162,7 @@ mod tests {
             handshake_payload(&ownership)
         };
         recorded("here", "a", Some(1));
-        let (here, met) = (directory(&place, "here", None), PeerIdentities::default());
+        let (here, met) = (directory(&place, "here", &[]), PeerIdentities::default());
         let admits = |payload| met.judge(&here, NodeId(2), NodeId(1), payload).is_ok();
         assert!(admits(recorded("same", "a", Some(2))));
         assert!(!admits(recorded("other", "b", None)));
@@ -174,8 +171,8 @@ mod tests {
     #[test]
     fn a_former_cluster_stops_a_single_broker_until_its_empty_start_is_accepted() {
         let place = tempfile::tempdir().unwrap();
-        let here = directory(&place, "here", Some((1, "new")));
-        let former = directory(&place, "former", Some((0, "lost")));
+        let here = directory(&place, "here", &[(1, "new")]);
+        let former = directory(&place, "former", &[(0, "lost")]);
         for (state, stops) in [(EmptyStart::Reported, true), (EmptyStart::Accepted, false)] {
             here.advance_empty_start(state);
             let met = PeerIdentities::default();
@@ -191,17 +188,16 @@ mod tests {
     fn brokers_with_conflicting_histories_refuse_each_other() {
         let place = tempfile::tempdir().unwrap();
         let [zero, one, two] = [0, 1, 2].map(NodeId);
-        let here = directory(&place, "here", Some((1, "partner")));
-        here.note_other(2, "third".to_owned());
+        let here = directory(&place, "here", &[(1, "partner"), (2, "third")]);
         let own = here.directories().0;
         let met = PeerIdentities::default();
         let judge = |peer, other: &Ownership| {
             met.judge(&here, zero, peer, handshake_payload(other))
                 .is_ok()
         };
-        let replaced = directory(&place, "replaced", None);
-        let partner = directory(&place, "partner", Some((0, &own)));
-        let foreign = directory(&place, "foreign", Some((0, "elsewhere")));
+        let replaced = directory(&place, "replaced", &[]);
+        let partner = directory(&place, "partner", &[(0, &own)]);
+        let foreign = directory(&place, "foreign", &[(0, "elsewhere")]);
         assert!(judge(one, &replaced) && judge(one, &partner));
         assert!(!judge(one, &foreign));
         assert!(!met.is_foreign(&[0, 1, 2]), "it may be the other one");
@@ -209,6 +205,6 @@ mod tests {
         assert!(met.is_foreign(&[0, 1, 2]));
         assert!(judge(two, &partner) && !met.is_foreign(&[0, 1, 2]));
         let silent = met.judge(&here, zero, one, Bytes::new());
-        assert_eq!(silent, Ok(()), "an earlier release sends no payload");
+        assert_eq!(silent, Ok(()), "a standby sends no payload");
     }
 }

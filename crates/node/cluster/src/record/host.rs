@@ -9,16 +9,17 @@ use futures::future::BoxFuture;
 use skep_admin::exporters::{DesiredState, Directives};
 use skep_consumers::exporters::{Control, Exporters};
 use skep_data_dir::ownership::Ownership;
-use skep_data_dir::{read_switches, write_switches};
+use skep_data_dir::write_switches;
 use skep_exporter::limits::GAPS_SHOWN;
 use skep_exporter::{Phase, Replay};
 use skep_protocol::NodeId;
 use skep_record::limits::ACKNOWLEDGED_GAPS_MAX;
-use skep_record::{Durable, ExportingPhase, Host, Request, Response, Switches, switches};
+use skep_record::{Durable, ExportingPhase, Host, Request, Response, Switches};
 use tokio::sync::watch;
 use tracing::{error, warn};
 
-use super::{level3, wire};
+use super::wire;
+use crate::migrations::open_switches;
 use crate::peers::Peers;
 
 const _: () = assert!(4 * GAPS_SHOWN <= ACKNOWLEDGED_GAPS_MAX);
@@ -29,38 +30,25 @@ pub struct Storage {
     pub directory: PathBuf,
     /// `None` if the directory is another broker's: then nothing is read or written.
     pub ownership: Option<Arc<Ownership>>,
-    pub is_rollback_expected: bool,
 }
 
 impl Storage {
-    /// Reads the state, and moves the switches to their place at this feature level.
+    /// Reads the state.
     pub fn load(&self) -> io::Result<Durable> {
         let Some(ownership) = &self.ownership else {
             return Ok(Durable::default());
         };
-        let stored = read_switches(&self.directory).map_err(io::Error::other)?;
-        let mut switches = stored.unwrap_or_default();
-        switches::merge(&mut switches, &level3::read_files(&self.directory)?);
-        let acceptor = ownership.record();
-        let state = Durable { acceptor, switches };
-        if let Err(error) = self.write(state.clone()) {
-            warn!(%error, "the state of exporters cannot be converted for this feature level yet");
-        }
-        Ok(state)
+        Ok(Durable {
+            acceptor: ownership.record(),
+            switches: open_switches(&self.directory)?,
+        })
     }
 
     fn write(&self, state: Durable) -> io::Result<()> {
         let (directory, Some(ownership)) = (&self.directory, &self.ownership) else {
             return Ok(());
         };
-        let stored = read_switches(directory).map_err(io::Error::other)?;
-        if state.acceptor.chosen.is_some() || stored.is_some() && !self.is_rollback_expected {
-            write_switches(directory, Some(state.switches)).map_err(io::Error::other)?;
-            level3::write_files(directory, &Switches::default())?;
-        } else {
-            level3::write_files(directory, &state.switches)?;
-            write_switches(directory, None).map_err(io::Error::other)?;
-        }
+        write_switches(directory, state.switches).map_err(io::Error::other)?;
         ownership
             .store_record(state.acceptor)
             .map_err(io::Error::other)

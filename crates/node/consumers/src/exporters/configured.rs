@@ -67,9 +67,6 @@ impl Configured {
                     Sink::Search(Box::new(sink), search.flush_interval)
                 }
                 ExporterKind::Traces(traces) => {
-                    if skep_data_dir::is_rollback_expected(config) {
-                        tracing::warn!("tracing is configured, but no spans are made below feature level 4; remove zeebe.broker.cluster.maxFeatureLevel");
-                    }
                     let origin = skep_traces::Origin { cluster: &config.cluster_name, node_id: config.node_id };
                     let sink = TraceSink::start(traces, origin);
                     Sink::Traces(sink.map_err(|error| refused(error.to_string()))?)

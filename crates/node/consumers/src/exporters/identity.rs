@@ -16,7 +16,7 @@ pub struct Identity {
     timelines: Vec<u64>,
     /// Clones share it, since a new broker learns it from the cluster record.
     unique: Arc<Mutex<Option<u64>>>,
-    /// The id that follows from the cluster record, from feature level 4.
+    /// The id that follows from the cluster record.
     recorded: Arc<OnceLock<u64>>,
 }
 

@@ -1,6 +1,6 @@
 //! Exchanges the checkpoints of exporters with the other replicas, in the status of a node.
 
-use skep_exporter::{Checkpoint, Progress, level3};
+use skep_exporter::{Checkpoint, Progress, migrations};
 use skep_protocol::PartitionId;
 use skep_protocol::node_message::{ExporterCheckpoint, ExporterStatus, NodeStatus};
 
@@ -9,34 +9,18 @@ use super::{Exporters, Seen};
 impl Exporters {
     /// Adds the checkpoints that the other replicas need.
     pub fn tell(&self, status: &mut NodeStatus, is_led: impl Fn(PartitionId) -> bool) {
-        let is_upgraded = self.running().is_upgraded;
         for seen in self
             .all()
             .iter()
             .filter(|seen| !self.is_alone(seen.partition))
         {
             let (partition, is_leader) = (seen.partition, is_led(seen.partition));
-            if is_upgraded {
-                let news = seen.status.news(is_leader);
-                status
-                    .checkpoints
-                    .extend(news.map(|checkpoint| ExporterCheckpoint {
-                        partition,
-                        exporter: seen.id.clone(),
-                        is_leader,
-                        document: checkpoint.encode(),
-                    }));
-                continue;
-            }
-            let checkpoint = seen.status.checkpoint();
-            for (suffix, packed) in level3::to_message(&checkpoint, seen.kind, is_leader) {
-                status.exporters.push(ExporterStatus {
+            if let Some(checkpoint) = seen.status.news(is_leader) {
+                status.checkpoints.push(ExporterCheckpoint {
                     partition,
-                    exporter: format!("{}{suffix}", seen.id),
-                    next: packed.next,
-                    epoch: packed.epoch,
-                    sequence: packed.sequence,
-                    position: packed.position,
+                    exporter: seen.id.clone(),
+                    is_leader,
+                    document: checkpoint.encode(),
                 });
             }
         }
@@ -66,6 +50,7 @@ impl Exporters {
 }
 
 impl Seen {
+    /// What release 0.3.0 sends of a checkpoint before it has a cluster record.
     fn part_of(&self, told: &ExporterStatus) -> Option<Checkpoint> {
         let suffix = told
             .exporter
@@ -77,6 +62,6 @@ impl Seen {
             sequence: told.sequence,
             position: told.position,
         };
-        level3::of_message(suffix, packed, self.kind)
+        migrations::of_message(suffix, packed, self.kind)
     }
 }

@@ -229,7 +229,7 @@ impl Pins {
         &self,
         checkpoint: CheckpointId,
         position: Position,
-        seal_until: Option<i64>,
+        seal_until: i64,
     ) -> Result<(Vec<IndexFile>, Vec<String>), String> {
         let pinned = self.path(checkpoint, position);
         let begun = Instant::now();
@@ -240,9 +240,7 @@ impl Pins {
             if pinned.exists() {
                 let (settings, check) = (self.settings.clone(), self.check());
                 let read = tokio::task::spawn_blocking(move || {
-                    if let Some(time) = seal_until {
-                        seal(&pinned, settings, time);
-                    }
+                    seal(&pinned, settings, seal_until);
                     files(&pinned, &check)
                 })
                 .await;

@@ -107,7 +107,6 @@ impl Broker {
 
     fn status(&self) -> NodeStatus {
         let mut status = NodeStatus::default();
-        self.exporters.upgrade("cluster");
         self.exporters.tell(&mut status, |_| true);
         status
     }

@@ -159,34 +159,6 @@ fn point_in_time_recovery_passes_through_resets() {
 }
 
 #[test]
-#[ignore = "needs release 6db3a4c5, which ./test campaign builds"]
-fn level_2_release_leaves_an_id_that_an_upgrade_resets() {
-    let previous = std::env::var("SKEP_PREVIOUS_PROGRAM").unwrap();
-    let cluster = Cluster::new(3, 2, 3);
-    let start = |place: &Place| {
-        Running::spawn_until(place.command(&previous).arg("broker"), "joins its cluster")
-    };
-    let old: Vec<Running> = cluster.places.iter().map(start).collect();
-    cluster.places.iter().for_each(await_ready);
-    let first = &cluster.places[0];
-    first.take_backup(HIGHEST);
-    first.insist(&["backup", "delete", "latest"]);
-
-    let mut upgraded = Vec::new();
-    for (broker, place) in old.into_iter().zip(&cluster.places) {
-        if !upgraded.is_empty() {
-            await_answer(|| first.ask("DELETE", STATE, ""), 503, "earlier release");
-        }
-        assert_eq!(broker.stop(), Some(0));
-        upgraded.push(place.start());
-        await_ready(place);
-    }
-    reset(first);
-    first.take_backup(1);
-    first.skep(&["backup", "verify", "1"]);
-}
-
-#[test]
 fn the_archive_gets_a_new_base_when_it_lacks_one() {
     let mut place = Place::new(2);
     let broker = place.start();

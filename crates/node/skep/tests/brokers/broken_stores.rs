@@ -435,3 +435,12 @@ fn a_full_disk_of_the_store_fails_the_backup_with_the_reason() {
         },
     );
 }
+
+#[test]
+fn store_that_refuses_writer_sessions_shows_in_health() {
+    let place = Place::new(1);
+    // Unlike permissions, this also stops root.
+    std::fs::write(place.directory.path().join("backups/writers"), "").unwrap();
+    let _broker = place.start();
+    crate::dev::await_health(&place, "writers");
+}

@@ -36,7 +36,6 @@ fn start_previous(place: &Place, line: &str) -> Running {
     Running::spawn_until(previous(place).arg("broker"), line)
 }
 
-/// Sends a command of level 2.
 fn evaluate_conditions(port: u16) {
     let answer = request(
         port,
@@ -165,4 +164,31 @@ fn raised_cluster_keeps_old_gateways_but_no_old_broker() {
     [embedded, standalone]
         .into_iter()
         .for_each(evaluate_conditions);
+}
+
+#[test]
+#[ignore = "needs an earlier build's program: tools/previous-build"]
+fn cluster_held_at_a_lower_level_is_refused_and_left_unchanged() {
+    let mut cluster = Cluster::new(3, 1, 3).failing_over_early();
+    cluster.set(MAX_LEVEL, "4");
+    let start = |place| start_previous(place, "joins its cluster");
+    let mut old = Vec::from_iter(cluster.places.iter().map(start));
+    cluster.places.iter().for_each(await_ready);
+    deploy(&cluster.places[0]);
+    let created = create(&cluster.places[0], 3);
+    assert_eq!(old.remove(0).stop(), Some(0));
+    let (_, refusal) = cluster.places[0].fails(&["broker"]);
+    assert!(refusal.contains("stop all brokers"), "{refusal}");
+
+    cluster.places[0].unset(MAX_LEVEL);
+    let mut command = cluster.places[0].command(crate::common::SKEP);
+    let refused = Running::spawn_until(command.arg("broker"), "holds feature level 4");
+    cluster.places[1].insist(&["start", "order"]);
+    assert_eq!(level_of(&cluster.places[1]), Some(FeatureLevel(4)));
+
+    old.into_iter().chain([refused]).for_each(Running::kill);
+    cluster.set(MAX_LEVEL, "6");
+    let _brokers = cluster.start();
+    cluster.places.iter().for_each(await_latest);
+    assert!(crate::common::orders::each_once(&created, &cluster.places[0]) > 3);
 }

@@ -182,7 +182,7 @@ fn identity_cannot_change_while_brokers_switch() {
     root.signs_in();
     root.does(&["identity user create ann < old", "backup take 1 --wait"]);
     // The second broker blocks when it writes its promise, so the first stays in that stage.
-    let pipe = second.data().join("in-place-restore.json.tmp");
+    let pipe = second.data().join("control.json.tmp");
     assert!(
         second
             .command("mkfifo")

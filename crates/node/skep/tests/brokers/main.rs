@@ -69,7 +69,6 @@ mod pollers;
 mod previous;
 mod purge;
 mod recorded_settings;
-mod released;
 mod rest;
 mod rest_api;
 mod rest_clients;

@@ -177,37 +177,26 @@ fn one_broker_with_data_does_not_become_three_without() {
     drop(brokers);
 }
 
-/// Without a cluster record: with the owner file, and without one, as earlier releases leave it.
+/// Without a cluster record: with an owner, and without one, as the first releases leave it.
 #[test]
 fn a_broker_alone_ends_where_its_data_is_of_other_numbers() {
-    let mut place = Place::without_store(2);
-    place.set("ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL", "3");
-    let broker = place.start();
-    deploy(&place);
-    let created = create(&place, 10);
-    assert_eq!(broker.stop(), Some(0));
-    let owner = place.data().join("owner.json");
-    let written = fs::read(&owner).unwrap();
-    let partitions = "ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT";
-    for (count, has_owner, told) in [
-        ("1", true, "partitionsCount 2"),
-        ("3", true, "partitionsCount 2"),
-        ("1", false, "has partitions 1, 2"),
-        ("3", false, "partitions/3.begins-empty"),
+    for (release, told) in [
+        ("d2d9676e", ["partitionsCount 2"; 2]),
+        ("fd00b61", ["has partitions 1, 2", "partitions/3.begins-empty"]),
     ] {
-        place.set(partitions, count);
-        match has_owner {
-            true => fs::write(&owner, &written).unwrap(),
-            false => drop(fs::remove_file(&owner)),
+        let archive = format!("testdata/previous/{release}.tar.gz");
+        let mut place = crate::previous::place_of(&crate::common::repository().join(archive));
+        let partitions = "ZEEBE_BROKER_CLUSTER_PARTITIONSCOUNT";
+        for (count, told) in ["1", "3"].into_iter().zip(told) {
+            place.set(partitions, count);
+            let (code, said) = place.fails(&["broker"]);
+            assert_eq!(code, 3, "{said}");
+            assert!(said.contains(told), "{said}");
         }
-        let (code, said) = place.fails(&["broker"]);
-        assert_eq!(code, 3, "{said}");
-        assert!(said.contains(told), "{said}");
+        place.set(partitions, "2");
+        let _broker = place.start();
+        crate::previous::await_orders(&place, 5, 25);
     }
-    place.set(partitions, "2");
-    let broker = place.start();
-    each_once(&created, &place);
-    drop(broker);
 }
 
 /// The log goes on from the restored content and does not contain it.

@@ -1,5 +1,5 @@
-//! Compatibility with earlier builds: their data directories can be used and their backups
-//! restored.
+//! Compatibility with earlier builds: their data directories can be used, and their backups
+//! restored and loaded by a standby.
 //!
 //! `testdata/previous` contains an archive for each earlier build, named by its commit and made
 //! with its `skep`: two partitions, the order process of the examples, 20 instances of which 5 were
@@ -10,8 +10,10 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::common::{Place, Running, repository};
+use crate::common::{Place, Running, SKEP, repository};
+use crate::feature_level::await_latest;
 use crate::pollers::await_job_types;
+use crate::standby::{await_standby, launch};
 
 fn archives() -> Vec<PathBuf> {
     let directory = repository().join("testdata/previous");
@@ -33,8 +35,8 @@ pub fn place_of(archive: &Path) -> Place {
     place
 }
 
-/// Completes all jobs and takes another backup.
-pub fn goes_on(place: &Place, broker: Running, paid: u32, unpaid: u32) {
+/// Waits until searches show so many orders.
+pub fn await_orders(place: &Place, paid: u32, unpaid: u32) {
     // The index of an earlier release gets the phases of its jobs from the state.
     await_job_types(place, |types| {
         let waiting = types.iter().filter(|it| it["waiting"] != 0);
@@ -42,6 +44,11 @@ pub fn goes_on(place: &Place, broker: Running, paid: u32, unpaid: u32) {
         waiting.eq([("payment", unpaid), ("shipping", paid)]
             .map(|(name, jobs)| (Some(name), Some(jobs.into()))))
     });
+}
+
+/// Completes all jobs and takes another backup.
+pub fn goes_on(place: &Place, broker: Running, paid: u32, unpaid: u32) {
+    await_orders(place, paid, unpaid);
     let work = |job_type: &str| place.skep(&["work", job_type, "--idle", "1s"]);
     let shipped = work("shipping");
     assert!(
@@ -68,7 +75,13 @@ pub fn goes_on(place: &Place, broker: Running, paid: u32, unpaid: u32) {
 fn the_data_directory_of_an_earlier_build_goes_on() {
     for archive in archives() {
         let place = place_of(&archive);
+        // Its index and its partitions are being converted now. `skep-data-dir` tests a crash at
+        // each step for the other files.
+        let mut command = place.command(SKEP);
+        Running::spawn_until(command.arg("broker"), "leads the partition").kill();
         let broker = place.start();
+        await_latest(&place);
+        assert!(!place.data().join("owner.json").exists());
         goes_on(&place, broker, 5, 25);
     }
 }
@@ -92,5 +105,23 @@ fn the_backup_of_an_earlier_build_can_be_restored() {
         );
         let broker = place.start();
         goes_on(&place, broker, 5, 15);
+    }
+}
+
+#[test]
+fn the_store_of_an_earlier_build_is_the_source_of_a_standby() {
+    for archive in archives() {
+        let mut place = place_of(&archive);
+        place.lose_data();
+        place.set("ZEEBE_BROKER_STANDBY_ENABLED", "true");
+        let loading = launch(&place);
+        await_standby(&place, |status| status["following"]["dataUntilMs"].is_i64());
+        loading.kill();
+        let _standby = launch(&place);
+        await_standby(&place, |status| status["following"]["dataUntilMs"].is_i64());
+        place.skep(&["standby", "promote", "--yes"]);
+        await_standby(&place, |status| status["active"] == true);
+        await_latest(&place);
+        await_orders(&place, 5, 15);
     }
 }

@@ -270,17 +270,17 @@ fn a_format_that_is_newer_than_this_version_reads_is_16() {
 }
 
 #[test]
-fn a_damaged_restore_marker_is_43_and_no_broker_starts_over_it() {
+fn a_damaged_control_file_is_43_and_no_broker_starts_over_it() {
     let place = with_backup(1);
     place.skep(&["restore", "--backupId=1"]);
-    fs::write(place.data().join("restore-marker.json"), "{}").unwrap();
+    fs::write(place.data().join("control.json"), "{}").unwrap();
     let before = contents_below(&place.data());
     let (code, text) = place.fails(&["restore", "--backupId=1"]);
     assert_eq!(code, 43, "{text}");
-    assert!(text.contains("restore-marker.json is damaged"), "{text}");
+    assert!(text.contains("control.json is damaged"), "{text}");
     let (code, text) = place.fails(&["broker"]);
     assert_eq!(code, 3, "{text}");
-    assert!(text.contains("restore-marker.json is damaged"), "{text}");
+    assert!(text.contains("control.json is damaged"), "{text}");
     assert_eq!(contents_below(&place.data()), before);
     place.lose_data();
     place.skep(&["restore", "--backupId=1"]);

@@ -118,13 +118,14 @@ fn every_broker_of_run_cluster_serves_the_console() {
 }
 
 #[test]
-fn run_keeps_using_the_folders_of_earlier_versions() {
+fn run_names_data_in_its_former_folders() {
     let place = clone_of_the_repository();
     let root = place.directory.path();
     std::fs::create_dir(root.join("backups")).unwrap();
-    let _broker = Running::spawn(place.command("bash").arg("./run"));
-    place.take_backup(1);
-    assert!(root.join("data/partitions").is_dir() && !root.join("skep-data").exists());
+    let output = place.command("bash").arg("./run").output().unwrap();
+    let text = common::text_of(&output);
+    assert!(!output.status.success() && text.contains("./backups"), "{text}");
+    assert!(!root.join("skep-data").exists());
 }
 
 #[test]

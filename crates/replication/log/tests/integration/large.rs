@@ -6,20 +6,22 @@ use std::path::Path;
 use std::sync::{Arc, mpsc};
 
 use bytes::Bytes;
-use skep_log::limits::ENTRY_BYTES_MAX;
 use skep_log::testkit::{MemFiles, Random};
 use skep_log::{Drive, GroupId, LogOptions, LogStore};
 
 const SEGMENT: usize = 8 << 10;
 
-pub fn open(files: &MemFiles) -> LogStore {
-    let options = LogOptions {
+fn options() -> LogOptions {
+    LogOptions {
         segment_bytes: SEGMENT as u64,
         drive: Drive::Caller,
         ..LogOptions::default()
-    };
+    }
+}
+
+pub fn open(files: &MemFiles) -> LogStore {
     let (log, report) =
-        LogStore::open(Arc::new(files.clone()), Path::new("/log"), options).unwrap();
+        LogStore::open(Arc::new(files.clone()), Path::new("/log"), options()).unwrap();
     assert_eq!(report.damaged, []);
     log
 }
@@ -30,7 +32,7 @@ fn large_entries_survive_a_crash_at_any_step() {
         let files = MemFiles::new();
         let log = open(&files);
         let group = log.group(GroupId(1));
-        let (first, fits) = (group.next_index().unwrap(), group.entry_bytes_max());
+        let (first, fits) = (group.next_index().unwrap(), options().entry_bytes_max());
         let sizes = [fits + 1, 9, fits, 5 * SEGMENT, fits + SEGMENT, 9, fits];
         let entries = Vec::from_iter(
             (first..).zip(sizes.map(|size| Bytes::from(vec![size as u8 | 1; size]))),
@@ -69,13 +71,4 @@ fn large_entries_survive_a_crash_at_any_step() {
                 .all(|(path, file)| path.ends_with("synced") || file.len() <= SEGMENT)
         );
     }
-}
-
-#[test]
-fn leaders_propose_large_entries_only_when_allowed() {
-    let log = open(&MemFiles::new());
-    let group = log.group(GroupId(1));
-    assert!(group.entry_bytes_max() < SEGMENT);
-    log.allow_large_entries();
-    assert_eq!(group.entry_bytes_max(), ENTRY_BYTES_MAX);
 }

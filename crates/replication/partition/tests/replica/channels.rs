@@ -3,24 +3,22 @@
 use skep_bpmn::builder::ProcessBuilder;
 use skep_partition::Event;
 use skep_protocol::{
-    Command, Envelope, FeatureLevel, Key, LogEntry, PartitionId, RecordValue, SignalIntent, values,
+    Command, Envelope, Key, LogEntry, PartitionId, RecordValue, SignalIntent, values,
 };
 
 use crate::support::Place;
 
 struct Pair {
     places: [Place; 2],
-    level: FeatureLevel,
     /// Every envelope since the last loss, with the index of its receiver.
     traffic: Vec<(usize, Envelope)>,
 }
 
 impl Pair {
-    fn new(level: FeatureLevel) -> Pair {
+    fn new() -> Pair {
         let places = [1, 2].map(|id| Place::of_pair(id, &[]));
         let mut pair = Pair {
             places,
-            level,
             traffic: Vec::new(),
         };
         pair.restart(0, 0);
@@ -40,7 +38,6 @@ impl Pair {
         }
         let mut place = Place::of_pair(index as u32 + 1, &before.log[..entries]);
         place.now = before.now + 1_000;
-        place.replica.effects().target_level = Some(self.level);
         place.lead();
         self.places[index] = place;
     }
@@ -93,8 +90,8 @@ impl Pair {
     }
 
     /// A pair that has exchanged three signals, and the ends of its logs after each.
-    fn with_history(level: FeatureLevel) -> (Pair, Vec<[usize; 2]>) {
-        let (mut pair, mut ends) = (Pair::new(level), vec![[0, 0]]);
+    fn with_history() -> (Pair, Vec<[usize; 2]>) {
+        let (mut pair, mut ends) = (Pair::new(), vec![[0, 0]]);
         for _ in 0..3 {
             pair.broadcast("old", 1);
             pair.exchange();
@@ -117,7 +114,7 @@ fn new_commands_arrive_once_after_any_rollback() {
     for (sender, receiver) in (0..16).map(|case| (case / 4, case % 4)) {
         // Fewer than were lost, as many, and more, before the other partition is heard.
         for count in 0..5 {
-            let (mut pair, ends) = Pair::with_history(FeatureLevel::LATEST);
+            let (mut pair, ends) = Pair::with_history();
             pair.restart(0, ends[sender][0]);
             pair.restart(1, ends[receiver][1]);
             pair.broadcast("new", count);
@@ -138,20 +135,8 @@ fn new_commands_arrive_once_after_any_rollback() {
 }
 
 #[test]
-fn level_3_neither_compares_nor_resynchronises() {
-    for index in [0, 1] {
-        let (mut pair, ends) = Pair::with_history(FeatureLevel::V3);
-        pair.restart(index, ends[1][index]);
-        pair.broadcast("new", 1);
-        pair.exchange();
-        assert_eq!(pair.received("new"), 0);
-        assert!(pair.traffic.iter().all(|(_, one)| one.channel.is_none()));
-    }
-}
-
-#[test]
 fn outbox_of_a_snapshot_is_not_delivered_again() {
-    let mut pair = Pair::new(FeatureLevel::LATEST);
+    let mut pair = Pair::new();
     pair.broadcast("old", 2);
     let snapshot = pair.ends()[0];
     for round in 1..=2 {
@@ -171,7 +156,7 @@ fn outbox_of_a_snapshot_is_not_delivered_again() {
 
 #[test]
 fn new_deployment_replaces_the_lost_versions() {
-    let mut pair = Pair::new(FeatureLevel::LATEST);
+    let mut pair = Pair::new();
     for job_type in ["first", "second"] {
         let task = ProcessBuilder::new("p")
             .start()
@@ -189,7 +174,7 @@ fn new_deployment_replaces_the_lost_versions() {
 
 #[test]
 fn deployment_before_the_first_contact_reuses_no_key() {
-    let (mut pair, ends) = Pair::with_history(FeatureLevel::LATEST);
+    let (mut pair, ends) = Pair::with_history();
     pair.places[0].deploy(&ProcessBuilder::new("lost").start().end().xml());
     pair.exchange();
     pair.restart(0, ends[3][0]);

@@ -52,7 +52,9 @@ fn level_is_stored_replicated_and_never_lowered() {
     place.lead();
     place.deploy_task();
     place.flush_all();
-    assert_eq!(Bookkeeping::read(&*place.store).unwrap().state_version, 1);
+    // The node allows no level here, and the leader raises the state all the same.
+    let stored = Bookkeeping::read(&*place.store).unwrap();
+    assert_eq!(stored.feature_level(), FeatureLevel::MINIMUM);
     place.replica.effects().target_level = Some(LEVEL);
     place.settle();
     place.flush_all();

@@ -3,7 +3,7 @@
 use skep_engine::tables::{backups, checkpoint, growth};
 use skep_partition::{DryRun, Event, Refusal};
 use skep_protocol::{
-    CheckpointId, CheckpointIntent, Command, EnvelopeBody, FeatureLevel, Growth, Key, LogEntry,
+    CheckpointId, CheckpointIntent, Command, EnvelopeBody, Growth, Key, LogEntry,
     PartitionId, ScaleIntent, values,
 };
 
@@ -12,7 +12,6 @@ use crate::support::Place;
 /// Starts a leader as in a cluster with one active partition.
 fn leader(partition: u32, log: &[bytes::Bytes]) -> Place {
     let mut place = Place::growing(partition, log);
-    place.replica.effects().target_level = Some(FeatureLevel::V4);
     place.lead();
     place
 }

@@ -20,13 +20,13 @@ impl Register {
         self.update(|state| drop(state.peers.insert(node, peer)));
     }
 
-    /// Notes whether a connected broker runs a release without a record. Nothing is sent to those.
-    pub fn identified(&self, node: u32, is_legacy: bool) {
+    /// Notes that the status of a connected broker was accepted.
+    pub fn identified(&self, node: u32) {
         let is_new = |peer: &Peer| !peer.is_identified;
         if self.state.borrow().peers.get(&node).is_some_and(is_new) {
             self.update(|state| {
                 if let Some(peer) = state.peers.get_mut(&node) {
-                    (peer.is_identified, peer.is_legacy) = (true, is_legacy);
+                    peer.is_identified = true;
                 }
             });
         }
@@ -35,13 +35,6 @@ impl Register {
     /// Notes the end of a connection.
     pub fn disconnected(&self, node: u32) {
         self.update(|state| drop(state.peers.remove(&node)));
-    }
-
-    /// The connected brokers whose release has no record.
-    pub fn legacy_brokers(&self) -> Vec<u32> {
-        let state = self.state.borrow();
-        let legacy = state.peers.iter().filter(|(_, peer)| peer.is_legacy);
-        legacy.map(|(node, _)| *node).collect()
     }
 
     /// The connected brokers that have the record of another cluster.
@@ -75,8 +68,7 @@ impl Register {
                 let state = self.state.borrow();
                 for (node, peer) in &state.peers {
                     let is_behind = peer.revision < state.revision || !peer.is_stored;
-                    let has_record = peer.is_identified && !peer.is_legacy;
-                    if is_behind && has_record && busy.insert(peer.connection) {
+                    if is_behind && peer.is_identified && busy.insert(peer.connection) {
                         exchanges.push(self.exchange(*node, peer.connection));
                     }
                 }

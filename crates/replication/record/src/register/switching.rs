@@ -41,7 +41,7 @@ impl Register {
         let revision = self.state.borrow().revision;
         let spread = self.until(|state| {
             let mut peers = state.peers.values();
-            peers.all(|peer| peer.is_legacy || peer.revision >= revision)
+            peers.all(|peer| peer.revision >= revision)
         });
         // Brokers that are too slow are missing from the result.
         let _ = timeout(time_limit, async { tokio::join!(spread, self.store()) }).await;
@@ -106,11 +106,11 @@ fn confirmation(state: &State, wanted: &Switches) -> Result<(), ChangeError> {
     let stored = state
         .present_voters()
         .filter(|node| state.has_stored(*node, wanted));
-    if stored.count() + state.legacy_votes() < state.majority() {
+    if stored.count() < state.majority() {
         return Err(ChangeError::NoQuorum);
     }
     let silent = state.peers.iter().filter(|(node, peer)| {
-        state.is_member(**node) && !peer.is_legacy && peer.summary.is_none()
+        state.is_member(**node) && peer.summary.is_none()
     });
     let connected = silent
         .map(|(node, _)| *node)

@@ -99,7 +99,7 @@ impl World {
         for (other, process) in &shared.running {
             for (one, peer) in [(&process.register, node), (&register, *other)] {
                 one.connected(peer);
-                one.identified(peer, false);
+                one.identified(peer);
             }
         }
         let task = tokio::spawn(run(Arc::clone(&register), self.size));

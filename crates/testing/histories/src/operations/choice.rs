@@ -190,9 +190,6 @@ impl World {
     fn volume_operations(&mut self) -> Vec<(u32, Operation)> {
         use Volume::*;
         let (settings, random) = (self.primary.settings, &mut self.random);
-        if settings.holds_level {
-            return Vec::new();
-        }
         let (kept, replaced) = (
             [Untouched, Intact, Lagging, Late],
             [Empty, RolledBack, Reverted, RestoredAgain],
@@ -265,9 +262,6 @@ impl World {
 
     fn scaling_operations(&mut self) -> Vec<(u32, Operation)> {
         let (settings, random) = (self.primary.settings, &mut self.random);
-        if settings.holds_level {
-            return Vec::new();
-        }
         let resize = Change::Resize {
             brokers: pick(random, &[1, 3, 3]),
             added_partitions: pick(random, &[0, 1, 2])

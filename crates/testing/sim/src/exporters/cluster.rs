@@ -205,7 +205,6 @@ impl Cluster {
         };
         let (export, status) = export;
         status.set_volume(volume.id);
-        status.upgrade();
         status.store().expect("the directory works");
         self.peers.lock()[replica] = Some(Peer(volume.log.clone(), Arc::clone(&status)));
         let publisher = Publisher::new(past.clone(), Arc::clone(&status), kind);

@@ -32,7 +32,7 @@ fn node(state: ClusterState, exporter_change: u64, purges: Option<PurgeStatus>) 
     let mut directives = Directives::default();
     directives.entry("file".to_owned()).or_default().change_id = exporter_change;
     Arc::new(Fake {
-        cluster: Some(state),
+        cluster: state,
         directives,
         purges,
         ..Fake::default()

@@ -65,12 +65,6 @@ impl BackupNode for Fake {
         }
         ready(self.check())
     }
-    fn feature_level(&self) -> FeatureLevel {
-        match self.has_earlier_release {
-            true => FeatureLevel::V2,
-            false => FeatureLevel::LATEST,
-        }
-    }
     fn first_unreserved(
         &self,
         from: BackupId,
@@ -201,27 +195,18 @@ impl Fake {
                 ..BrokerReport::default()
             }),
             Request::GetPurgeStatus(_) => Response::GetPurgeStatus(self.purges),
-            Request::GetClusterState(_) => Response::GetClusterState(self.cluster()?),
+            Request::GetClusterState(_) => Response::GetClusterState(self.cluster.clone()),
             Request::ChangeCluster(_) => {
-                let plan = scaling::plan(self.cluster()?.layout);
+                let plan = scaling::plan(self.cluster.layout.clone());
                 self.changes.lock().unwrap().push(request);
                 Response::ChangeCluster(plan)
             }
             Request::CancelClusterChange(_) => {
-                let mut state = self.cluster()?;
+                let mut state = self.cluster.clone();
                 state.pending.as_mut().unwrap().is_cancelled = true;
                 self.changes.lock().unwrap().push(request);
                 Response::CancelClusterChange(state)
             }
-            Request::GetCluster(_) => Response::GetCluster(vec![ClusterBroker {
-                id: 1,
-                state: "ACTIVE".to_owned(),
-                partitions: vec![ClusterPartition {
-                    id: 2,
-                    state: "ACTIVE".to_owned(),
-                    priority: 3,
-                }],
-            }]),
             Request::GetPartitions(_) => Response::GetPartitions(Vec::new()),
             Request::GetExporterDirectives(_) => {
                 Response::GetExporterDirectives(self.directives.clone())
@@ -235,10 +220,6 @@ impl Fake {
             Request::ChangeClock(it) => Response::ChangeClock(self.change_clock(it.change)?),
             other => panic!("{other:?} is not scripted"),
         })
-    }
-
-    fn cluster(&self) -> Reply<ClusterState> {
-        self.cluster.clone().ok_or(RequestError::Unsupported)
     }
 
     fn change_clock(&self, change: ClockChange) -> Reply<i64> {

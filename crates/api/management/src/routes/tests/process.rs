@@ -98,9 +98,8 @@ async fn requests_that_come_too_fast_are_refused_and_probes_never() {
     }
 }
 
-/// A gateway that forwards requests to the broker's API in it, or finds no broker. The flag
-/// tells whether all brokers are upgraded.
-struct FakeGateway(Option<Api>, bool);
+/// A gateway that forwards requests to the broker's API in it, or finds no broker.
+struct FakeGateway(Option<Api>);
 
 impl Node for FakeGateway {
     fn health(&self) -> Health {
@@ -124,9 +123,6 @@ impl Node for FakeGateway {
 }
 
 impl Link for FakeGateway {
-    fn is_upgraded(&self) -> bool {
-        self.1
-    }
     fn send(
         &self,
         asked: Asked,
@@ -144,11 +140,6 @@ impl Link for FakeGateway {
 
 #[tokio::test]
 async fn standalone_gateway_relays_only_broker_requests() {
-    check_gateway(true).await;
-    check_gateway(false).await;
-}
-
-async fn check_gateway(is_upgraded: bool) {
     let fake = scaling::with(scaling::changing(2));
     let time_limit = Duration::from_secs(60);
     let loggers = || Arc::<FakeLoggers>::default();
@@ -160,7 +151,7 @@ async fn check_gateway(is_upgraded: bool) {
         time_limit,
     );
     let gateway = |broker: Option<Api>| {
-        let node = Arc::new(FakeGateway(broker, is_upgraded));
+        let node = Arc::new(FakeGateway(broker));
         Api::of_gateway(node.clone(), node, loggers(), &everything(), time_limit)
     };
     for (method, path, body) in [
@@ -210,7 +201,7 @@ async fn check_gateway(is_upgraded: bool) {
         );
         let (status, _) = ask(gateway(None)).await;
         assert_eq!(status, 502, "{method} {path}");
-        let (status, _) = ask(gateway(Some(clients::of(&fake)))).await;
+        let (status, _) = ask(gateway(Some(remote::of(&fake)))).await;
         assert_eq!(status, 404, "the broker does not expose {path}");
     }
     let asked = Asked {
@@ -218,13 +209,13 @@ async fn check_gateway(is_upgraded: bool) {
         target: "/actuator/loggers/ROOT".to_owned(),
         body: b"{}".to_vec(),
     };
-    assert_eq!(broker.answer(asked).await.status, 404, "a node is its own");
+    assert_eq!(broker.answer(asked).await.status, 503, "it is not typed");
 }
 
 #[tokio::test]
 async fn health_details_can_be_hidden() {
     let (node, loggers) = (
-        Arc::new(FakeGateway(None, true)),
+        Arc::new(FakeGateway(None)),
         Arc::<FakeLoggers>::default(),
     );
     let api = Api::of_gateway(

@@ -1,39 +1,41 @@
-//! Admin requests between nodes of the same and of different releases.
+//! Admin requests between nodes.
 
 use skep_admin::{
     BackupId, DeleteBackup, GetBackup, GetBackupState, GetBroker, GetStoreKey, ListBackups,
-    ResetBackupState, TakeBackup,
+    TakeBackup,
 };
 
-use super::clients::{ask, of};
 use super::*;
 
-/// A broker that does not know the paths with these prefixes.
-struct Release(Api, &'static [&'static str]);
+/// A broker that exposes no endpoint.
+pub fn of(fake: &Arc<Fake>) -> Api {
+    let (nothing, loggers) = (Exposure::of(|_| false), Arc::<FakeLoggers>::default());
+    let timeout = Duration::from_secs(30);
+    Api::of_broker(fake.clone(), fake.clone(), loggers, &nothing, timeout)
+}
 
-impl Link for Release {
-    fn send(
-        &self,
-        mut asked: Asked,
-        _: Access,
-        _: std::time::Duration,
-    ) -> BoxFuture<'_, Reply<Answered>> {
-        if self.1.iter().any(|prefix| asked.target.starts_with(prefix)) {
-            asked.target = "/unknown".to_owned();
-        }
+async fn ask(api: &Api, method: &str, target: &str, body: &str) -> (u16, Value) {
+    let asked = Asked {
+        method: method.to_owned(),
+        target: target.to_owned(),
+        body: body.as_bytes().to_vec(),
+    };
+    let Answered { status, body } = api.answer(asked).await;
+    (status, serde_json::from_slice(&body).unwrap())
+}
+
+struct Direct(Api);
+
+impl Link for Direct {
+    fn send(&self, asked: Asked, _: Access, _: Duration) -> BoxFuture<'_, Reply<Answered>> {
         Box::pin(async { Ok(self.0.answer(asked).await) })
-    }
-
-    fn is_upgraded(&self) -> bool {
-        false
     }
 }
 
 #[tokio::test]
 async fn remote_brokers_answer_like_the_local_one() {
-    for unknown in [&["/v2", "/actuator"][..], &["/admin"]] {
         let fake = Arc::new(Fake::default());
-        let admin = remote_admin(Arc::new(Release(of(&fake), unknown)));
+        let admin = remote_admin(Arc::new(Direct(of(&fake))));
         admin.call(TakeBackup { id: 7 }).await.unwrap();
         *fake.stored.lock().unwrap() = vec![completed(7), completed(80)];
         let prefix = "8".to_owned();
@@ -59,26 +61,6 @@ async fn remote_brokers_answer_like_the_local_one() {
             .await
             .unwrap();
         assert_eq!(*fake.stored.lock().unwrap(), [completed(80)]);
-    }
-}
-
-#[tokio::test]
-async fn a_missing_backup_differs_from_a_missing_operation() {
-    let without = |unknown| remote_admin(Arc::new(Release(of(&Arc::default()), unknown)));
-    let missing = without(&["/admin"])
-        .call(GetBackup {
-            id: BackupId::new(8),
-        })
-        .await;
-    assert!(matches!(missing, Err(RequestError::NotFound(_))));
-    let unknown = without(&["/admin", "/v2"])
-        .call(GetBackup {
-            id: BackupId::new(8),
-        })
-        .await;
-    assert_eq!(unknown, Err(RequestError::Unsupported));
-    let unknown = without(&["/admin"]).call(ResetBackupState {}).await;
-    assert_eq!(unknown, Err(RequestError::Unsupported));
 }
 
 #[tokio::test]
@@ -98,11 +80,4 @@ async fn typed_requests_have_the_documented_format() {
         let body = json!({ "request": request }).to_string();
         assert_eq!(ask(&api, "POST", "/admin/1", &body).await, (200, expected));
     }
-}
-
-#[tokio::test]
-async fn an_earlier_coordinator_cannot_begin_an_undo() {
-    let order = r#"{"order":"promise","id":"2","incarnation":"00","decidedBy":2,"undone":"1"}"#;
-    let (status, body) = ask(&of(&Arc::default()), "POST", "/v2/restore/orders", order).await;
-    assert_eq!(status, 409, "{body}");
 }

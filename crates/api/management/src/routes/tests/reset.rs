@@ -15,24 +15,14 @@ fn begin_upload(fake: &Fake, id: u64) {
 }
 
 #[tokio::test]
-async fn an_earlier_release_or_a_running_backup_prevents_a_reset() {
-    let mixed = Fake {
-        has_earlier_release: true,
-        ..Fake::default()
-    };
-    let busy = Fake::default();
-    begin_upload(&busy, 900);
-    for (fake, expected, reason) in [
-        (mixed, 503, "an earlier release"),
-        (busy, 409, "backup 900"),
-    ] {
-        let fake = Arc::new(fake);
-        fake.latest.lock().unwrap().extend([(1, 900), (2, 900)]);
-        let (status, body) = call(&fake, "DELETE", STATE, "").await;
-        assert_eq!(status, expected);
-        assert!(body.to_string().contains(reason), "{body}");
-        assert_eq!(fake.latest.lock().unwrap().len(), 2);
-    }
+async fn a_running_backup_prevents_a_reset() {
+    let fake = Arc::new(Fake::default());
+    begin_upload(&fake, 900);
+    fake.latest.lock().unwrap().extend([(1, 900), (2, 900)]);
+    let (status, body) = call(&fake, "DELETE", STATE, "").await;
+    assert_eq!(status, 409);
+    assert!(body.to_string().contains("backup 900"), "{body}");
+    assert_eq!(fake.latest.lock().unwrap().len(), 2);
 }
 
 #[tokio::test]

@@ -82,7 +82,7 @@ pub fn changing(completed: usize) -> ClusterState {
 
 pub fn with(state: ClusterState) -> Arc<Fake> {
     Arc::new(Fake {
-        cluster: Some(state),
+        cluster: state,
         ..Fake::default()
     })
 }

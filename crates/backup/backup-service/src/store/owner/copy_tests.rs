@@ -10,7 +10,6 @@ use skep_blob::{AppendOnlyStore, BlobStore, GuardedStore, MemoryBlobStore};
 use skep_ownership::Access;
 use skep_partition::EpochStart;
 use skep_protocol::{CutId, Epoch, EpochEntry, Index, LogEntry, PartitionId, Position, Sequence};
-use skep_standby::sites::Heartbeat;
 use tempfile::{TempDir, tempdir};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -295,27 +294,6 @@ async fn idle_session_is_cheap_and_a_clean_stop_needs_no_question() {
         .settle(State::Owner)
         .await;
     assert_eq!(revision().await, before + 1);
-}
-
-#[tokio::test(start_paused = true)]
-async fn heartbeat_of_an_earlier_release_isolates_a_clone() {
-    let (store, volumes): (BlobRef, _) = (Arc::new(MemoryBlobStore::new()), tempdir().unwrap());
-    let directory = volumes.path().join("0");
-    let earlier = broker(&store, "orders", &directory, None).await;
-    earlier.require(Access::Write).await.unwrap();
-    let sessions = Vec::from_iter((1..9).map(|it| format!("writers/{it:010}.json")));
-    store.delete(&sessions).await.unwrap();
-    let mut heartbeat = Heartbeat {
-        log: earlier.key().unwrap(),
-        cut: 1,
-        time_ms: now_ms(),
-    };
-    heartbeat.write(&*store).await.unwrap();
-    let clone = Cluster::start(&store, &volumes, Plan::None).await;
-    sleep(Duration::from_secs(10)).await;
-    heartbeat.time_ms += 1;
-    heartbeat.write(&*store).await.unwrap();
-    clone.settle(State::Isolated).await;
 }
 
 #[tokio::test]

@@ -16,8 +16,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::observe::{Observation, branch_key};
-use super::{OwnedStore, is_pod};
-use crate::store::liveness::sessionless_activity;
+use super::OwnedStore;
 use crate::store::peers::RESTORED;
 use crate::store::session::random_name;
 
@@ -199,18 +198,7 @@ impl OwnedStore {
                 .probe(session, cluster.log.clone(), has_quorum)
                 .await;
         }
-        let is_own_cluster = cluster.tenure != Tenure::Never
-            || cluster.is_in_owners_place && !is_pod()
-            || seen.peers.contains(&None);
-        let mut activity = None;
-        if let Some(StoreOwner { key, .. }) = &seen.stored.owner
-            && !is_own_cluster
-            && (session.log != *key || session.members.is_empty())
-        {
-            let last = sessionless_activity(&*self.store, key, session.time_ms, now_ms());
-            activity = last.await?.map(|time_ms| (key.clone(), time_ms));
-        }
-        self.sessions.watch(session, activity);
+        self.sessions.skip_probe(session);
         Ok(true)
     }
 

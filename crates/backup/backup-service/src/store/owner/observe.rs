@@ -434,7 +434,7 @@ impl OwnedStore {
             log: Some(session.log.clone()).filter(|it| !it.is_empty()),
             membership,
             may_run: self.sessions.may_run(session),
-            liveness: self.sessions.liveness(session, read_at).await?,
+            liveness: self.sessions.liveness(session, read_at),
             is_probed: session.asked_by.is_some(),
             intent: session.intent,
             former_intent: session.former_intent,

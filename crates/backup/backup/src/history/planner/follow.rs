@@ -1,7 +1,7 @@
 //! The planner's answers for a standby, which starts from a cursor instead of a backup.
 
 use futures::{StreamExt, TryStreamExt, stream};
-use skep_protocol::{Feature, Index};
+use skep_protocol::{FeatureLevel, Index};
 
 use super::Planner;
 use crate::history::plan::Route;
@@ -44,10 +44,10 @@ pub struct Rebase {
 }
 
 impl Planner<'_> {
-    /// For a standby that can add any partitions that its route needs. Others only follow a growth.
+    /// For a standby, which adds any partitions that its route needs. Others only follow a growth.
     #[must_use]
-    pub fn growing(self, grows: bool) -> Self {
-        Planner { grows, ..self }
+    pub fn growing(self) -> Self {
+        Planner { grows: true, ..self }
     }
 
     /// The number of partitions that a standby accepts at the end of a route. One with fewer than
@@ -55,7 +55,7 @@ impl Planner<'_> {
     fn partitions_max(&self, route: &Route) -> u32 {
         let base = &self.backups[&route.base].cluster;
         let is_scalable = |one: &crate::PartitionSummary| {
-            one.identity.state_version >= Feature::ClusterScaling.level().0
+            one.identity.state_version >= FeatureLevel::V4.0
         };
         let may_have_grown =
             route.partitions > base.partition_count || base.partitions.iter().any(is_scalable);

@@ -196,16 +196,9 @@ fn the_files_of_level_3_become_one_checkpoint() {
         (checkpoint.gaps[0].gap, checkpoint.gaps[0].id),
         (gap(3, 9), 1000)
     );
-    // Until the upgrade, the earlier release can return.
-    let status = start();
-    assert_eq!(status.checkpoint(), checkpoint);
-    assert_eq!(
-        fs::read(path(&place, "gaps")).unwrap(),
-        fs::read(golden("export-gaps-v2.bin")).unwrap()
-    );
-
-    status.upgrade();
-    status.store().unwrap();
+    // As after a kill between the new file and the deletion of the old ones.
+    fs::copy(golden("export-gaps-v1.bin"), path(&place, "gaps")).unwrap();
+    assert_eq!(start().checkpoint(), checkpoint);
     assert_eq!(
         crate::support::files(place.directory.path()),
         [path(&place, "checkpoint")]
@@ -236,11 +229,20 @@ fn level_3_messages_carry_a_checkpoint() {
         ..status.checkpoint()
     };
     let heard = Status::new(NOTHING);
-    for (suffix, packed) in level3::to_message(&sent, SinkKind::Records, true) {
-        heard.hear(
-            &level3::of_message(suffix, packed, SinkKind::Records).unwrap(),
-            true,
-        );
+    let packed = |next, epoch, sequence, position| Progress {
+        next: Index(next),
+        epoch: skep_protocol::Epoch(epoch),
+        sequence: skep_protocol::Sequence(sequence),
+        position: Position(position),
+    };
+    for (suffix, packed) in [
+        ("/gap", packed(3, sent.gaps[0].id, 0, 4)),
+        ("", log.progress()),
+        ("/replay", packed(5, 0, 6, 2)),
+        ("/contested", packed(9, 0, 0, 0)),
+    ] {
+        let part = skep_exporter::migrations::of_message(suffix, packed, SinkKind::Records);
+        heard.hear(&part.unwrap(), true);
     }
     assert_eq!(heard.heard(), Some((log.progress(), Position(10))));
     assert_eq!(
@@ -257,7 +259,6 @@ fn level_3_messages_carry_a_checkpoint() {
 fn a_torn_write_leaves_the_checkpoint_before_and_a_lost_one_skips_nothing() {
     let (place, log, archive) = written();
     let mut worker = place.worker(&log, NOTHING);
-    worker.status().upgrade();
     worker.open().unwrap();
     drain(&mut worker, &log).unwrap();
     let (file, start) = (path(&place, "checkpoint"), || {
@@ -287,7 +288,6 @@ fn gaps_are_stored_merged_acknowledged_and_bounded() {
     fs::copy(golden("export-gaps-v1.bin"), path(&place, "gaps")).unwrap();
     let status = start();
     assert_eq!(status.gaps(), [gap(3, 9), gap(20, 21)]);
-    status.upgrade();
     status.acknowledge_gaps([(3, 9), (20, 21)].into());
     status.add_gap(gap(20, 23));
     status.store().unwrap();

@@ -78,7 +78,6 @@ fn rows_count_as_archived_up_to_a_gap_also_after_a_restart() {
     let start = || {
         let path = place.directory.path().join("position");
         let status = Arc::new(Status::of_rows(&path, NOTHING).unwrap());
-        status.upgrade();
         status.committed(Position(11), 1_000);
         (
             RowBacklog::new(status.clone(), Arc::new(archive.clone())),

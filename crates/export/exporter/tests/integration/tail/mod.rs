@@ -34,7 +34,7 @@ fn an_older_data_directory_deletes_no_records() {
     for file_bytes_max in [1, 1 << 20] {
         let mut place = Place::new();
         place.file_bytes_max = file_bytes_max;
-        let position = place.directory.path().join("position");
+        let position = place.directory.path().join("position.checkpoint");
         run(&place, &[2], Phase::Exporting);
         let copy = fs::read(&position).unwrap();
         run(&place, &[2, 3], Phase::Exporting);
@@ -94,7 +94,7 @@ fn a_returning_leader_continues_its_series() {
 #[test]
 fn records_after_an_undo_are_in_the_last_file() {
     let place = Place::new();
-    let position = place.directory.path().join("position");
+    let position = place.directory.path().join("position.checkpoint");
     run(&place, &[3], Phase::Exporting);
     let original = fs::read(&position).unwrap();
     fs::remove_file(&position).unwrap();

@@ -7,7 +7,6 @@ mod matrix;
 mod objects;
 mod protection;
 mod tenant_data;
-mod upgrade;
 mod workers;
 
 use std::io::{BufRead, BufReader, Read, Write};

@@ -8,7 +8,6 @@ use crate::identity_recovery::User;
 const MODE: &str = "MANAGEMENT_SERVER_AUTHENTICATION_MODE";
 const OPERATORS: &str = "MANAGEMENT_SERVER_AUTHENTICATION_BASIC_USERS";
 const TENANTS: &str = "CAMUNDA_SECURITY_MULTITENANCY_CHECKSENABLED";
-const LEVEL: &str = "ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL";
 const REFUSAL: &str = "lacks access checks";
 const SEARCH: &str = "POST /v2/variables/search";
 
@@ -85,13 +84,11 @@ fn restored_cluster_keeps_its_checks_and_closed_port() {
 }
 
 #[test]
-fn upgraded_cluster_opens_its_port_only_by_a_choice() {
+fn cluster_opens_its_port_only_by_a_choice() {
     let (mut place, api) = secured(Place::without_store(1));
-    place.set(LEVEL, "3");
     let broker = place.start();
     api.create_south();
     broker.stop();
-    place.unset(LEVEL);
     assert_exits_without(&place, "CAMUNDA_SECURITY", "authentication.method");
     for (mode, changing, reading) in [
         (None, 401, 401),

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::Site;
-use crate::common::cluster::{Cluster, await_ready, await_status, begin};
-use crate::common::{Place, Running, SKEP, repository, request};
+use crate::common::cluster::{await_ready, await_status};
+use crate::common::{Place, Running, repository, request};
 
 impl Site {
     /// Deploys the models once the only partition has a leader.
@@ -139,70 +139,6 @@ fn released_usage_works_against_the_previous_release() {
     for command in ["instances", "cancel"] {
         site.prints(&[&[command], &words[..]].concat(), &key);
     }
-}
-
-/// Sends batch operations to a new broker, while `program` leads the partition at level 2.
-fn batches_with_leader(program: &str, status_if_different: u16) {
-    let mut cluster = Cluster::new(2, 1, 1);
-    let mut place = cluster.places.pop().unwrap();
-    place.set("ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL", "2");
-    let port = place.serve_rest();
-    let _leader = Running::spawn_until(
-        cluster.places[0].command(program).arg("broker"),
-        "joins its cluster",
-    );
-    let broker = begin(&place);
-    let site = Site::of(place, port, broker);
-    site.blocked_loan();
-    site.skep(&[
-        "start",
-        "work",
-        "--variables",
-        r#"{"kind": "k", "c": "M\u00fcller", "e": 1e2, "n": 5}"#,
-    ]);
-    site.prints(&["instances", "work", "n=5"], "ACTIVE");
-    let other = site.start("work", json!({"kind": "k", "n": 6}));
-    site.prints(&["cancel", "work", "n=6"], &other);
-    let of = |process| json!({"filter": {"processDefinitionId": process}});
-    let moving = |sources: &[&str]| {
-        let moves = sources
-            .iter()
-            .map(|id| json!({"sourceElementId": id, "targetElementId": "old-work"}));
-        json!({"filter": of("work")["filter"], "moveInstructions": Value::from_iter(moves)})
-    };
-    for (operation, body) in [
-        ("suspension", variable("c", json!({"$neq": "\"Müller\""}))),
-        ("suspension", variable("c", json!({"$like": "*ü*"}))),
-        ("suspension", variable("e", json!("100"))),
-        ("suspension", variable("n", json!("5.0"))),
-        ("suspension", variable("n", json!({"$gt": 1}))),
-        ("suspension", of("work")),
-        ("incident-resolution", of("loan")),
-        ("modification", moving(&["typo"])),
-        ("modification", moving(&["old-work", "typo"])),
-    ] {
-        site.answers(operation, &body, status_if_different);
-    }
-    for (operation, body) in [
-        ("incident-resolution", of("work")),
-        ("modification", moving(&["old-work", "done"])),
-        ("suspension", variable("c", json!("\"Meier\""))),
-        ("cancellation", variable("n", json!("5"))),
-        ("cancellation", of("loan")),
-    ] {
-        site.answers(operation, &body, 200);
-    }
-}
-
-#[test]
-#[ignore = "needs release 6db3a4c5, which ./test campaign builds"]
-fn level_2_release_gets_no_batch_that_it_gets_wrong() {
-    batches_with_leader(&previous(), 503);
-}
-
-#[test]
-fn upgraded_brokers_take_all_batches_at_level_2() {
-    batches_with_leader(SKEP, 200);
 }
 
 #[test]

@@ -141,7 +141,7 @@ fn management_credentials_spare_only_probes_and_metrics() {
             ("GET /startup", LOCAL, 204),
             ("GET /metrics", LOCAL, 200),
             ("GET /actuator/prometheus", LOCAL, 200),
-            ("GET /actuator/backupStore/key", LOCAL, 401),
+            ("POST /actuator/backupStore/takeOver", LOCAL, 401),
             ("POST /v2/restore", LOCAL, 401),
             ("PATCH /actuator/cluster", LOCAL, 401),
             ("POST /actuator/cluster/brokers", LOCAL, 401),

@@ -240,11 +240,9 @@ fn exporters_continue_through_an_upgrade_and_a_rollback() {
     let own = crate::common::SKEP;
     for (count, (program, level)) in (1..).zip([
         (&*previous, "3"),
-        (own, "3"),
-        (&previous, "3"),
-        (own, "4"),
-        (&previous, "4"),
         (own, "5"),
+        (&previous, "5"),
+        (own, "6"),
     ]) {
         place.set("ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL", level);
         let broker = Running::spawn(place.command(program).arg("broker"));

@@ -102,36 +102,17 @@ fn settings_that_differ_from_the_primary_are_reported() {
 }
 
 #[test]
-#[ignore = "needs release 6db3a4c5, which ./test campaign builds"]
-fn level_2_release_refuses_standby_data() {
-    let previous = std::env::var("SKEP_PREVIOUS_PROGRAM").unwrap();
-    refuses_standby_data(
-        &previous,
-        &["false", "if-empty", "true"],
-        "skep-standby-data",
-    );
-}
-
-#[test]
 fn restore_refuses_standby_data() {
-    refuses_standby_data(SKEP, &["true"], "has the data of a standby");
-}
-
-fn refuses_standby_data(program: &str, restores: &[&str], reason: &str) {
     let a = primary(1, 1);
     let mut b = standby_of(&a, 1, 1);
     let _old = a.start();
     start_standby(&b).remove(0).stop();
-    for restore in restores {
-        let mut command = b.places[0].command(program);
-        command.arg("broker").env("ZEEBE_RESTORE", restore);
-        let output = command
-            .env("ZEEBE_RESTORE_FROM_BACKUP_ID", "1")
-            .output()
-            .unwrap();
-        let text = text_of(&output);
-        assert!(!output.status.success() && text.contains(reason), "{text}");
-    }
+    let mut command = b.places[0].command(SKEP);
+    command.arg("broker").env("ZEEBE_RESTORE", "true");
+    let output = command.env("ZEEBE_RESTORE_FROM_BACKUP_ID", "1").output().unwrap();
+    let text = text_of(&output);
+    assert!(!output.status.success(), "{text}");
+    assert!(text.contains("has the data of a standby"), "{text}");
     b.set("ZEEBE_RESTORE", "if-empty");
     let _standby = start_standby(&b);
     assert_eq!(generations(&b), ["1"]);

@@ -124,3 +124,20 @@ fn trace_continues_after_a_restore_without_a_gap() {
     scenario.finish(&place, || spans.lock().unwrap().clone());
     assert_eq!(status(&place)["gaps"], serde_json::json!([]));
 }
+
+#[test]
+fn unusable_otel_variables_only_cause_a_warning() {
+    for (name, value) in [
+        ("OTEL_TRACES_SAMPLER", "xray"),
+        ("OTEL_EXPORTER_OTLP_CERTIFICATE", "missing.pem"),
+    ] {
+        let mut place = Place::new(1);
+        place.set(
+            "OTEL_EXPORTER_OTLP_ENDPOINT",
+            &format!("https://127.0.0.1:{}", crate::common::free_port()),
+        );
+        place.set(name, value);
+        place.skep(&["backup", "check-store"]);
+        assert!(place.start().line("no traces are sent").contains(name));
+    }
+}

@@ -1,52 +1,14 @@
-//! The bytes of a node's status.
+//! Decodes the untagged form of a node's status, which this release does not send. Release 0.3.0
+//! sends it to gateways, and to brokers until it knows its feature level.
 
 use super::{
-    ExporterStatus, NodeStatus, ReplicaRole, ReplicaStatus, features, partition, text, unknown,
+    ExporterStatus, NodeStatus, ReplicaRole, ReplicaStatus, SiteRole, partition, text, unknown,
 };
-use crate::wire::{Reader, put_i64, put_text, put_varint};
-use crate::{DecodeError, Epoch, Index, Position, Sequence};
+use crate::wire::Reader;
+use crate::{DecodeError, Epoch, FeatureLevel, FeatureStatus, Index, Position, Sequence};
 
-/// Whether a cluster takes commands, ordered from most to least active.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum SiteRole {
-    /// It takes commands.
-    #[default]
-    Primary = 0,
-    /// It was the primary, and another site may be active now.
-    Fenced = 1,
-    /// It follows the log archive of another site.
-    Standby = 2,
-}
-
-impl NodeStatus {
-    pub(super) fn encode(&self, out: &mut Vec<u8>) {
-        put_text(out, &self.host);
-        put_varint(out, u64::from(self.port));
-        put_text(out, &self.version);
-        put_varint(out, self.replicas.len() as u64);
-        for replica in &self.replicas {
-            put_varint(out, u64::from(replica.partition.0));
-            out.push(replica.role as u8);
-            put_varint(out, replica.epoch.0);
-        }
-        put_varint(out, self.addresses.len() as u64);
-        for address in &self.addresses {
-            put_text(out, address);
-        }
-        features::encode(self.features, self.site, self.exporters.len(), out);
-        for exporter in &self.exporters {
-            put_varint(out, u64::from(exporter.partition.0));
-            put_text(out, &exporter.exporter);
-            put_varint(out, exporter.next.0);
-            put_varint(out, exporter.epoch.0);
-            put_varint(out, exporter.sequence.0);
-            put_i64(out, exporter.position.0);
-        }
-        // Release 0.1.0 refuses bytes that it does not know.
-        if self.message_partitions > 0 {
-            put_varint(out, u64::from(self.message_partitions));
-        }
-    }
+/// The feature levels are encoded as an exporter of this partition, which does not exist.
+const LEVELS_PARTITION: u8 = 0;
 
     pub(super) fn decode(reader: &mut Reader<'_>) -> Result<NodeStatus, DecodeError> {
         let host = text(reader, "host")?;
@@ -60,7 +22,7 @@ impl NodeStatus {
         let addresses = (0..reader.varint("addresses")?)
             .map(|_| text(reader, "address"))
             .collect::<Result<_, _>>()?;
-        let (features, site, exporters) = features::decode(reader)?;
+        let (features, site, exporters) = decode_levels(reader)?;
         let exporters = (0..exporters)
             .map(|_| ExporterStatus::decode(reader))
             .collect::<Result<_, _>>()?;
@@ -84,10 +46,40 @@ impl NodeStatus {
             site,
         })
     }
+
+/// Returns the feature levels, the site's role, and the number of exporters that follow.
+fn decode_levels(
+    reader: &mut Reader<'_>,
+) -> Result<(Option<FeatureStatus>, SiteRole, u64), DecodeError> {
+    const WHAT: &str = "feature level";
+    let entries = reader.varint("exporters")?;
+    if entries == 0 || reader.rest().first() != Some(&LEVELS_PARTITION) {
+        return Ok((None, SiteRole::Primary, entries));
+    }
+    reader.u8(WHAT)?;
+    reader.text(WHAT)?;
+    let mut level = || {
+        let level = u32::try_from(reader.varint(WHAT)?).map(FeatureLevel);
+        level.map_err(|error| DecodeError::invalid(WHAT, error))
+    };
+    let (supported, allowed, committed) = (level()?, level()?, level()?);
+    let flags = reader.varint(WHAT)?;
+    let status = FeatureStatus {
+        supported,
+        allowed,
+        committed,
+        is_new: flags & 1 == 1,
+    };
+    let site = match flags >> 1 & 3 {
+        0 => SiteRole::Primary,
+        2 => SiteRole::Standby,
+        _ => SiteRole::Fenced,
+    };
+    Ok((Some(status), site, entries - 1))
 }
 
 impl ExporterStatus {
-    pub(super) fn decode(reader: &mut Reader<'_>) -> Result<ExporterStatus, DecodeError> {
+    fn decode(reader: &mut Reader<'_>) -> Result<ExporterStatus, DecodeError> {
         Ok(ExporterStatus {
             partition: partition(reader)?,
             exporter: text(reader, "exporter")?,

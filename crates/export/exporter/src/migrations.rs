@@ -1,4 +1,5 @@
-//! A checkpoint in the files and node messages of feature level 3, which earlier releases read.
+//! Reads a checkpoint from the files and node messages of feature level 3. Release 0.3.0 writes and
+//! sends them too, until it has a cluster record.
 //!
 //! They lack the start, the tenure and acknowledgements. The start counts as 0, and the tenure as
 //! current once the sink has had records.
@@ -7,12 +8,11 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use skep_protocol::{Epoch, Index, Position, Sequence};
+use skep_protocol::Position;
 use tracing::error;
 
-use super::{Checkpoint, ReplayProgress, Tenure};
 use crate::limits::GAPS_SHOWN;
-use crate::{Gap, ListedGap, Mark, PositionFile, Progress, SinkKind};
+use crate::{Checkpoint, Gap, ListedGap, PositionFile, Progress, ReplayProgress, SinkKind, Tenure};
 
 /// The extensions of the files, besides that of the position.
 const ROWS: &str = "rows";
@@ -28,26 +28,8 @@ const CONTESTED_SUFFIX: &str = "/contested";
 
 const GAPS_V1: &[u8; 12] = b"SKEPGAP\n\x01\0\0\0";
 const GAPS_V2: &[u8; 12] = b"SKEPGAP\n\x02\0\0\0";
-const NO_MARK: Mark = Mark([0; 3]);
 
-/// Everything is stored and sent as the four numbers of a position.
-const fn pack(next: u64, epoch: u64, sequence: u64, position: Position) -> Progress {
-    Progress {
-        next: Index(next),
-        epoch: Epoch(epoch),
-        sequence: Sequence(sequence),
-        position,
-    }
-}
-
-const fn pack_replay(replay: ReplayProgress) -> Progress {
-    let (from, until) = (
-        replay.from.0.cast_unsigned(),
-        replay.until.0.cast_unsigned(),
-    );
-    pack(replay.id, from, until, replay.at)
-}
-
+/// Everything was stored and sent as the four numbers of a position.
 const fn unpack_replay(packed: Progress) -> ReplayProgress {
     ReplayProgress {
         id: packed.next.0,
@@ -55,11 +37,6 @@ const fn unpack_replay(packed: Progress) -> ReplayProgress {
         at: packed.position,
         until: Position(packed.sequence.0.cast_signed()),
     }
-}
-
-fn pack_contest(checkpoint: &Checkpoint) -> Option<Progress> {
-    let until = checkpoint.contested_until;
-    (until > 0).then_some(pack(until, 0, 0, Position(0)))
 }
 
 const fn listed(first: u64, last: Position, id: u64, replay: u64) -> ListedGap {
@@ -92,23 +69,6 @@ fn of_position(progress: Progress, kind: SinkKind, has_had_records: bool) -> Che
     }
 }
 
-/// The entries of a node message, each with what follows the exporter's id.
-pub fn to_message(checkpoint: &Checkpoint, kind: SinkKind, leads: bool) -> Vec<(&str, Progress)> {
-    // An exporter of rows has no position until its sink has answered.
-    let is_known = kind != SinkKind::Rows || checkpoint.tenure == Tenure::Current;
-    let position = checkpoint.exported_progress().filter(|_| is_known);
-    let replay = checkpoint
-        .replay
-        .map(|one| (REPLAY_SUFFIX, pack_replay(one)));
-    let gaps = checkpoint.gaps.iter().map(|one| {
-        let first = one.gap.first.0.cast_unsigned();
-        (GAP_SUFFIX, pack(first, one.id, one.replay, one.gap.last))
-    });
-    let led = position.map(|at| ("", at)).into_iter().chain(replay);
-    let contest = pack_contest(checkpoint).map(|packed| (CONTESTED_SUFFIX, packed));
-    gaps.chain(led.filter(|_| leads)).chain(contest).collect()
-}
-
 /// The part of a checkpoint that one entry of a node message has.
 pub fn of_message(suffix: &str, packed: Progress, kind: SinkKind) -> Option<Checkpoint> {
     let mut checkpoint = Checkpoint::default();
@@ -125,7 +85,8 @@ pub fn of_message(suffix: &str, packed: Progress, kind: SinkKind) -> Option<Chec
     Some(checkpoint)
 }
 
-pub(super) fn read(path: &Path, kind: SinkKind) -> io::Result<Checkpoint> {
+/// The default if there are no such files.
+pub(crate) fn read(path: &Path, kind: SinkKind) -> io::Result<Checkpoint> {
     let open = |path: &Path| {
         let exists = path.try_exists()?;
         exists.then(|| PositionFile::open(path)).transpose()
@@ -166,41 +127,8 @@ pub(super) fn read(path: &Path, kind: SinkKind) -> io::Result<Checkpoint> {
     Ok(checkpoint)
 }
 
-/// Writes the position last, so that it never passes a gap that is not stored.
-pub(super) fn write(
-    path: &Path,
-    kind: SinkKind,
-    checkpoint: &Checkpoint,
-    stored: Option<&Checkpoint>,
-) -> io::Result<()> {
-    let store = |extension, packed: Option<Progress>| {
-        packed.map_or(Ok(()), |packed| {
-            PositionFile::open(&path.with_extension(extension))?.store(packed, NO_MARK)
-        })
-    };
-    if !checkpoint.gaps.is_empty() && stored.is_none_or(|one| one.gaps != checkpoint.gaps) {
-        write_gaps(&path.with_extension(GAPS), &checkpoint.gaps)?;
-    }
-    store(REPLAYED, checkpoint.replay.map(pack_replay))?;
-    store(CONTESTED, pack_contest(checkpoint))?;
-    let has_sink = checkpoint.tenure == Tenure::Current;
-    if kind == SinkKind::Rows {
-        return store(ROWS, checkpoint.progress.filter(|_| has_sink));
-    }
-    let is_assumed = checkpoint.exported_progress().is_none() && !kind.keeps_position();
-    store(
-        BEGAN,
-        checkpoint
-            .progress
-            .filter(|at| is_assumed && at.position.0 > 0),
-    )?;
-    let mark = checkpoint
-        .mark
-        .or((has_sink && kind.keeps_position()).then_some(NO_MARK));
-    PositionFile::open(path)?.save(checkpoint.progress, mark)
-}
-
-pub(super) fn remove(path: &Path) -> io::Result<()> {
+/// Deletes the files, once the checkpoint is durable.
+pub(crate) fn remove(path: &Path) -> io::Result<()> {
     let others = [ROWS, BEGAN, REPLAYED, CONTESTED, GAPS].map(|one| path.with_extension(one));
     for path in others.iter().map(AsRef::as_ref).chain([path]) {
         match std::fs::remove_file(path) {
@@ -233,16 +161,4 @@ fn read_gaps(path: &Path) -> io::Result<Vec<ListedGap>> {
         listed(first, Position(last), id, replay).merge_into(&mut gaps);
     }
     Ok(gaps)
-}
-
-fn write_gaps(path: &Path, gaps: &[ListedGap]) -> io::Result<()> {
-    let mut bytes = GAPS_V2.to_vec();
-    for one in gaps {
-        bytes.extend(one.gap.first.0.to_le_bytes());
-        bytes.extend(one.gap.last.0.to_le_bytes());
-        bytes.extend(one.id.to_le_bytes());
-        bytes.extend(one.replay.to_le_bytes());
-    }
-    bytes.extend(crc32c::crc32c(&bytes).to_le_bytes());
-    skep_system::durable::write(path, &bytes)
 }
