@@ -17,11 +17,13 @@ mod host;
 mod lead;
 mod node;
 mod own;
+mod part;
 mod read;
 mod startup;
 
 pub use directory::{DataDirectory, places};
 pub use host::{Clock, Disk, Host, Peers, SystemClock};
 pub use node::InPlace;
+pub use part::Participation;
 pub use read::Read;
 pub use startup::{ALL_TIMEOUT, await_verdict, settle};

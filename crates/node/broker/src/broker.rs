@@ -13,8 +13,6 @@ use skep_backup_service::settings::BackupSettings;
 use skep_backup_service::store::{StoreOfBroker, look_after, record_layouts, watch_encryption};
 use skep_backup_service::unused_chunks::UnusedChunks;
 use skep_blob::BlobRef;
-use skep_cluster::catch_up::Transfers;
-use skep_cluster::catch_up::replica::Executor;
 use skep_cluster::drain::coordinator::announce;
 use skep_cluster::fence::FenceFile;
 use skep_cluster::local_partitions::LocalPartitions;
@@ -24,7 +22,6 @@ use skep_cluster::router::Router;
 use skep_cluster::{batch_operations, layout};
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
-use skep_consumers::index::Indexes;
 use skep_data_dir::DataDir;
 use skep_gateway::CallStats;
 use skep_governor::{Commands, Governed};
@@ -34,6 +31,7 @@ use skep_management::Api;
 use skep_recovery::checks::Checks;
 use skep_recovery::drill;
 use skep_recovery::identity::Keeper;
+use skep_recovery::in_place::InPlace;
 use skep_store::{StoreOptions, WriteBack};
 use skep_system::clock::now_ms;
 use skep_system::shutdown;
@@ -124,12 +122,10 @@ impl Broker {
         let certificates = Arc::new(Certificates::default());
         let metrics = Metrics::new(&certificates);
         let internal = cluster::listen_to_nodes(&config, network.clone()).await?;
-        let (router, receivers) = cluster::make_router(&config);
-        crate::clock_leap::resume(&router.local.node.clock, &config.data.directory)?;
-        open_indexes(&config, &router.local)?;
+        let primary = crate::primary::open(&config, (&data, store.as_ref()), &exporters, &metrics)?;
+        let (router, record) = (primary.router, primary.record);
         let identity = in_place::identity::open(&config, &router)?;
-        let record = crate::record::open(&config, &data, &router, &exporters)?;
-        layout::open(&config, &router);
+        let in_place = in_place::start(&config, &router, &identity, primary.participation);
         let backups = |store| backup_settings(&config, store, &metrics);
         let shared = Shared {
             membership: membership::open(&config, &router, &data, store.as_ref(), &continuity),
@@ -142,22 +138,23 @@ impl Broker {
             router: Arc::clone(&router),
             write_back: start_write_back()?,
             backups: store.as_ref().map(backups),
-            transfers: move_content(&metrics, &router),
+            transfers: primary.transfers,
             fence: open_fence(&config, &router, &data)?,
             exporters: Arc::clone(&exporters),
             exporter_control: crate::exporter_control::open(&config, &record, &router, &exporters),
             record,
         };
-        let supervisor = scaling::supervisor(&shared, receivers);
+        let supervisor = scaling::supervisor(&shared, primary.receivers);
         let (host, requests) = Host::new(&supervisor, internal.is_some(), request_timeout(&config));
-        let node = managed(&shared, store, &keeper, &metrics, &identity, host);
+        let node = managed(&shared, store, &keeper, &metrics, in_place, host);
         let (management, monitor) = management_api(&config, &node, environment, checks);
         node.site.check_start().await?;
         supervisor.start().await;
         let disk_watch = start_disk_watch(&config, &data, &log, &router.local)?;
         let (stop, stopped) = watch::channel(false);
         let mut servers = lead_on(&shared, &node, identity, &stopped);
-        let joining = Joining::new(&shared, &monitor, (&management, &certificates), &stopped);
+        let served = (&management, &certificates);
+        let joining = Joining::new((&shared, &node.scaling), &monitor, served, &stopped);
         servers.push(joining.start(internal, requests, network.clone())?);
         servers.push(supervisor.spawn(shutdown::requested(stopped.clone())));
         let counted = (Arc::clone(&metrics.calls), &certificates);
@@ -239,7 +236,7 @@ impl Broker {
         drop(disk_stop);
         let (write_back, log) = (self.write_back, self.log);
         let (exporters, local) = (self.exporters, Arc::clone(&self.local));
-        let indexes = self.local.indexes.get().cloned();
+        let indexes = self.local.role.indexes().cloned();
         let joined = tokio::task::spawn_blocking(move || {
             for replica in replicas {
                 replica.join();
@@ -361,17 +358,6 @@ pub fn keeper_settings(config: &BrokerConfig) -> Result<Arc<KeeperSettings>, Bro
     Ok(Arc::new(KeeperSettings::new(&config.backup, time_zone)?))
 }
 
-pub fn open_indexes(config: &BrokerConfig, local: &LocalPartitions) -> Result<(), BrokerError> {
-    let indexes = Indexes::open(config, Arc::clone(&local.node.clock))
-        .map_err(BrokerError::system("open the index"))?;
-    if let Some(indexes) = indexes
-        && local.indexes.set(indexes).is_err()
-    {
-        unreachable!("a broker starts once");
-    }
-    Ok(())
-}
-
 /// Time limit for requests of clients and operators.
 pub fn request_timeout(config: &BrokerConfig) -> Duration {
     let clients = config.gateway.as_ref();
@@ -383,17 +369,16 @@ fn managed(
     store: Option<StoreOfBroker>,
     keeper: &Arc<KeeperSettings>,
     metrics: &Arc<Metrics>,
-    identity: &Arc<Keeper>,
+    in_place: Arc<InPlace>,
     host: Host,
 ) -> Arc<ManagedNode> {
     let (config, router) = (&shared.config, &shared.router);
     if let Some(store) = &store {
         crate::store_peers::connect(&store.owned, router, &shared.membership);
     }
-    let in_place = in_place::start(config, router, identity);
     let owned = store.as_ref().map(|store| Arc::clone(&store.owned));
     Arc::new_cyclic(|node| ManagedNode {
-        scaling: scaling::open(host, node.clone()),
+        scaling: scaling::open(host, &shared.record, node.clone()),
         partitions: Arc::clone(&router.local.partitions),
         router: Arc::clone(router),
         store,
@@ -549,14 +534,6 @@ async fn log_failed(log: &LogStore) -> String {
         }
         tokio::time::sleep(LOG_INTERVAL).await;
     }
-}
-
-/// Enables the transfer of content to and from other brokers.
-fn move_content(metrics: &Metrics, router: &Router) -> Arc<Transfers> {
-    let transfers = Transfers::new(metrics.transfers.clone(), Executor::Threads);
-    let transfers = Arc::new(transfers);
-    router.nodes.move_content(Arc::clone(&transfers));
-    transfers
 }
 
 fn backup_settings(

@@ -2,15 +2,17 @@
 //! brokers.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::partition::{Partition, Partitions};
-use skep_cluster::peers::{Management, NodeHandler, tell_status};
+use skep_cluster::peers::{Management, NodeHandler, Peers, Services, tell_status};
+use skep_cluster::role::NodeRole;
 use skep_cluster::router::Router;
+use skep_cluster::scaling::Scaling;
 use skep_cluster::topology::{ClusterView, shape_of};
 use skep_config::{BrokerConfig, InternalConfig};
-use skep_consumers::exporters::Exporters;
+use skep_consumers::index::Indexes;
 use skep_management::{Answered, Api, Asked};
 use skep_partition::admission::NodeResources;
 use skep_partition::{FlowControl, Receiver, inbox};
@@ -38,7 +40,7 @@ pub fn network_name(config: &BrokerConfig) -> String {
 
 /// Creates this broker's partitions, each with the receiver of its inbox, and the router to all
 /// partitions. Other brokers can only be reached after joining the cluster.
-pub fn make_router(config: &BrokerConfig) -> (Arc<Router>, Vec<Receiver>) {
+pub fn make_router(config: &BrokerConfig, role: NodeRole, resources: Arc<NodeResources>, nodes: Arc<Peers>) -> (Arc<Router>, Vec<Receiver>) {
     let (own, layout) = (NodeId(config.node_id), config.cluster.layout());
     let ids = Vec::from_iter(layout.partitions_of(own.0).into_iter().map(PartitionId));
     let host = config.advertised_host.clone();
@@ -47,7 +49,7 @@ pub fn make_router(config: &BrokerConfig) -> (Arc<Router>, Vec<Receiver>) {
     let view = Arc::new(view);
     let limits = FlowControl {
         is_adaptive: config.flow_control.is_adaptive,
-        node: NodeResources::new(config.memory),
+        node: resources,
         waiting_max: config.flow_control.waiting_max,
         records_per_second: config.flow_control.records_per_second,
     };
@@ -58,9 +60,14 @@ pub fn make_router(config: &BrokerConfig) -> (Arc<Router>, Vec<Receiver>) {
         .map(|(id, inbox)| Partition::new(id, inbox))
         .collect();
     let partitions = Partitions::new(Arc::clone(&view), all);
-    let router = Router::new(own, LocalPartitions::new(partitions, limits));
+    let router = Router::new(own, LocalPartitions::new(role, partitions, limits), nodes);
     router.local.node.clock.set_pending(layout.size() > 1);
     (Arc::new(router), receivers)
+}
+
+/// `None` if they are switched off.
+pub fn open_indexes(config: &BrokerConfig, resources: &NodeResources) -> Result<Option<Arc<Indexes>>, BrokerError> {
+    Indexes::open(config, Arc::clone(&resources.clock)).map_err(BrokerError::system("open the index"))
 }
 
 /// The bound internal port.
@@ -129,7 +136,7 @@ pub fn join(
     port: InternalPort<'_>,
     incarnation: [u8; 16],
     monitor: &ProtectionMonitor,
-    exporters: Option<&Arc<Exporters>>,
+    services: Services,
     (management, certificates): (&Arc<Api>, &Certificates),
     stopped: watch::Receiver<bool>,
 ) -> Result<JoinHandle<()>, BrokerError> {
@@ -154,11 +161,12 @@ pub fn join(
         shape: router.view.shape(),
         address,
     };
+    let consumers = (services.exporters().cloned(), Arc::clone(&router.local));
     let handler = NodeHandler {
         nodes: Arc::downgrade(&router.nodes),
         view: Arc::clone(&router.view),
         local: Arc::clone(&router.local),
-        exporters: exporters.cloned(),
+        services,
         management: forwarded_to(management),
         own: identity.clone(),
         checks: Arc::clone(&monitor.peers),
@@ -179,7 +187,6 @@ pub fn join(
     transport.set_shape(router.view.shape());
     router.nodes.join(transport);
     let (nodes, view) = (Arc::clone(&router.nodes), Arc::clone(&router.view));
-    let consumers = (exporters.cloned(), Arc::clone(&router.local));
     Ok(tokio::spawn(tell_status(nodes, view, consumers, stopped)))
 }
 
@@ -203,6 +210,7 @@ fn forwarded_to(api: &Arc<Api>) -> Management {
 /// What a primary needs to join its cluster, at its start or when it grows.
 pub struct Joining {
     shared: Shared,
+    scaling: Weak<Scaling>,
     monitor: Arc<ProtectionMonitor>,
     management: Arc<Api>,
     certificates: Arc<Certificates>,
@@ -211,13 +219,14 @@ pub struct Joining {
 
 impl Joining {
     pub fn new(
-        shared: &Shared,
+        (shared, scaling): (&Shared, &Arc<Scaling>),
         monitor: &Arc<ProtectionMonitor>,
         (management, certificates): (&Arc<Api>, &Arc<Certificates>),
         stopped: &watch::Receiver<bool>,
     ) -> Joining {
         Joining {
             shared: shared.clone(),
+            scaling: Arc::downgrade(scaling),
             monitor: Arc::clone(monitor),
             management: Arc::clone(management),
             certificates: Arc::clone(certificates),
@@ -254,15 +263,22 @@ impl Joining {
             config,
             data,
             exporters,
+            membership,
             ..
         } = &self.shared;
+        let membership = Arc::downgrade(membership);
+        let services = Services::Primary {
+            membership,
+            scaling: self.scaling.clone(),
+            exporters: Arc::clone(exporters),
+        };
         let served = (&self.management, &*self.certificates);
         join(
             config,
             port,
             data.incarnation(),
             &self.monitor,
-            Some(exporters),
+            services,
             served,
             self.stopped.clone(),
         )

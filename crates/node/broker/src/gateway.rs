@@ -8,7 +8,8 @@ use std::sync::Arc;
 use skep_cluster::access_checks::AccessChecks;
 use skep_cluster::local_partitions::LocalPartitions;
 use skep_cluster::partition::Partitions;
-use skep_cluster::peers::NodeHandler;
+use skep_cluster::peers::{NodeHandler, Services};
+use skep_cluster::role::NodeRole;
 use skep_cluster::router::Router;
 use skep_cluster::topology::ClusterView;
 use skep_config::GatewayConfig;
@@ -153,12 +154,14 @@ fn make_router(config: &GatewayConfig) -> Router {
     Router::new(
         own,
         LocalPartitions::new(
+            NodeRole::Gateway,
             partitions,
             FlowControl {
                 node: NodeResources::new(config.memory),
                 ..FlowControl::default()
             },
         ),
+        Arc::default(),
     )
 }
 
@@ -181,7 +184,7 @@ fn join(
         nodes: Arc::downgrade(&router.nodes),
         view: Arc::clone(&router.view),
         local: Arc::clone(&router.local),
-        exporters: None,
+        services: Services::Gateway,
         management: Box::new(|_| None),
         own: identity.clone(),
         checks,

@@ -9,13 +9,12 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use skep_admin::orders::{Order, Report};
 use skep_admin::{Reply, RestoreStep};
-use skep_cluster::identity_gate::IdentityGate;
 use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
 use skep_data_dir::Incarnation;
 use skep_protocol::{FeatureLevel, NodeId};
 use skep_recovery::identity::Keeper;
-use skep_recovery::in_place::{DataDirectory, Host, InPlace, Peers, SystemClock, places};
+use skep_recovery::in_place::{DataDirectory, Host, InPlace, Participation, Peers, SystemClock, places};
 
 use crate::VERSION;
 use crate::operations::admin_of;
@@ -24,7 +23,7 @@ use crate::operations::admin_of;
 const ORDER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Lets this broker take part in restores.
-pub fn start(config: &BrokerConfig, router: &Arc<Router>, identity: &Arc<Keeper>) -> Arc<InPlace> {
+pub fn start(config: &BrokerConfig, router: &Arc<Router>, identity: &Arc<Keeper>, participation: Participation) -> Arc<InPlace> {
     let host = Host {
         id: config.node_id,
 
@@ -34,15 +33,10 @@ pub fn start(config: &BrokerConfig, router: &Arc<Router>, identity: &Arc<Keeper>
         peers: Arc::new(Brokers(Arc::clone(router))),
         disk: Arc::new(DataDirectory::new(config)),
         identity: Some(Arc::clone(identity)),
+        participation,
     };
     // An unreadable record has already failed the start.
-    let in_place = InPlace::start(host, places(config).switch().ok().flatten());
-    let weak = Arc::downgrade(&in_place);
-    router.local.identity_gate.get_or_init(|| IdentityGate {
-        restore_id: identity.restore_id(),
-        has_promised: Box::new(move || weak.upgrade().is_none_or(|it| it.has_promised())),
-    });
-    in_place
+    InPlace::start(host, places(config).switch().ok().flatten())
 }
 
 struct Brokers(Arc<Router>);
@@ -53,7 +47,7 @@ impl Peers for Brokers {
     }
 
     fn change(&self) -> Option<u64> {
-        Some(self.0.nodes.record()?.record()?.change?.id)
+        Some(self.0.local.role.record()?.record()?.change?.id)
     }
     fn is_connected(&self, broker: u32) -> bool {
         self.0.nodes.brokers().contains(&NodeId(broker))

@@ -467,8 +467,7 @@ impl Node for ManagedNode {
         let has_indexes = self
             .router
             .local
-            .indexes
-            .get()
+            .role.indexes()
             .is_some_and(|it| it.are_backed_up());
         let partial = self
             .metrics

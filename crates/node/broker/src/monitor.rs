@@ -127,7 +127,7 @@ fn update_vitals(router: &Router, sync_time: Duration) {
     };
     let eligible = partitions.iter().filter(|one| is_running && votes(one));
     let eligible = eligible.map(|one| one.id.0).collect();
-    let is_catching_up = local.indexes.get().is_some_and(|indexes| {
+    let is_catching_up = local.role.indexes().is_some_and(|indexes| {
         partitions
             .iter()
             .filter(|one| !one.is_joining())

@@ -145,8 +145,7 @@ impl ProtectionMonitor {
         let of_primary = self
             .router
             .local
-            .standby
-            .get()
+            .role.standby()
             .map_or(0, |it| it.protection() & check::OPERATORS);
         recorded as u8 | of_primary | self.peers.of_brokers()
     }

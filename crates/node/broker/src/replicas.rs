@@ -133,7 +133,7 @@ async fn start_replica(
 ) -> Result<ReplicaThread, PartitionError> {
     let id = partition.id;
     let (store, applied) = open_store(shared, ownership, id).await?;
-    let (exporters, indexes) = (&shared.exporters, shared.router.local.indexes.get());
+    let (exporters, indexes) = (&shared.exporters, shared.router.local.role.indexes());
     let mut subscribers = Subscribers::new(Box::new(partition.inbox.clone()), next_after(applied));
     let subscribed = exporters.subscribe(id, &mut subscribers);
     if let Some(indexes) = indexes {
@@ -313,7 +313,7 @@ fn take_part_in_backups(
     partition: &Partition,
     settings: BackupSettings,
 ) -> PartitionBackups {
-    let indexes = shared.router.local.indexes.get();
+    let indexes = shared.router.local.role.indexes();
     let indexes = indexes.filter(|indexes| indexes.are_backed_up());
     let pins = indexes.and_then(|indexes| indexes.pins(partition.id));
     let parts = Arc::new(BackupParts::new(settings.clone(), pins));

@@ -9,6 +9,7 @@ pub mod supervisor;
 use std::sync::{Arc, Weak};
 
 use skep_admin::orders::Order;
+use skep_cluster::record::RecordService;
 use skep_cluster::scaling::Scaling;
 use skep_partition::Receiver;
 
@@ -46,7 +47,7 @@ pub fn supervisor(shared: &Shared, receivers: Vec<Receiver>) -> Arc<Supervisor> 
         Box::new(move |partition, receiver, voters| {
             let shared = shared.clone();
             Box::pin(async move {
-                let ownership = shared.router.nodes.ownership()?;
+                let ownership = shared.router.local.role.ownership()?;
                 replicas::start(&shared, ownership, &partition, receiver, voters).await
             })
         }),
@@ -54,7 +55,7 @@ pub fn supervisor(shared: &Shared, receivers: Vec<Receiver>) -> Arc<Supervisor> 
 }
 
 /// The node owns the result, hence the weak reference.
-pub fn open(host: Host, node: Weak<ManagedNode>) -> Arc<Scaling> {
+pub fn open(host: Host, record: &RecordService, node: Weak<ManagedNode>) -> Arc<Scaling> {
     let Parts {
         config,
         router,
@@ -64,6 +65,7 @@ pub fn open(host: Host, node: Weak<ManagedNode>) -> Arc<Scaling> {
     Scaling::new(
         config,
         router,
+        Arc::clone(&record.register),
         membership,
         Box::new(host),
         Box::new(move || Box::pin(obstacle(node.clone()))),

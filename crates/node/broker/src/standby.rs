@@ -12,31 +12,28 @@ mod metrics;
 mod node;
 mod startup;
 
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use skep_admin::conditions::{Condition, Kind};
-use skep_admin::standby_steps::{Report, Step};
-use skep_admin::{Admin, Reply, Request, RequestError, Response, StandbyStep};
+use skep_admin::{Admin, Reply, Request, Response};
+use skep_cluster::peers::Services;
 use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_management::{Api, Health, Node};
-use skep_protocol::NodeId;
-use skep_standby::sites::Peers;
 use skep_transport::STANDBY_INCARNATION;
 use tokio::sync::watch;
 use tracing::{error, info};
 
 use self::checks::StandbyError;
 use self::node::Standby;
-use crate::broker::{Apis, keeper_settings, open_indexes, request_timeout, serve, stop_servers};
+use crate::broker::{Apis, keeper_settings, request_timeout, serve, stop_servers};
 use crate::certificates::Certificates;
 use crate::management::instances::Restorations;
 use crate::metrics::gateway::GatewayMetrics;
 use crate::monitor::history::of_history;
-use crate::operations::admin_of;
 use crate::protection::ProtectionMonitor;
 use crate::servers::exposure;
 use crate::{BrokerError, Environment, Listening, cluster};
@@ -64,18 +61,10 @@ impl StandbyBroker {
         environment: &Environment,
     ) -> Result<StandbyBroker, BrokerError> {
         let keeper = keeper_settings(config)?;
-        let (router, _) = cluster::make_router(config);
-        skep_cluster::layout::open(config, &router);
         let time_limit = request_timeout(config);
-        let peers = Arc::new(StandbyPeers {
-            router: Arc::clone(&router),
-            own: OnceLock::new(),
-            time_limit,
-        });
-        let standby = Standby::open(config, &keeper, &router, peers.clone()).await?;
-        peers.own.get_or_init(|| Arc::downgrade(&standby));
+        let standby = Standby::open(config, &keeper, time_limit).await?;
+        let router = Arc::clone(&standby.router);
         Exporters::check(config)?;
-        open_indexes(config, &router.local)?;
         let certificates = Arc::new(Certificates::default());
         let node = Arc::new(StandbyNode {
             metrics: GatewayMetrics::new(&certificates, Some(Box::new(Arc::clone(&standby)))),
@@ -96,12 +85,13 @@ impl StandbyBroker {
         let (stop, stopped) = watch::channel(false);
         if let Some(port) = cluster::listen_to_nodes(config, environment.network.clone()).await? {
             let served = (&api, &*certificates);
+            let membership = Arc::downgrade(&standby.membership);
             cluster::join(
                 config,
                 port,
                 STANDBY_INCARNATION,
                 &monitor,
-                None,
+                Services::Standby { membership },
                 served,
                 stopped,
             )?;
@@ -143,30 +133,6 @@ impl StandbyBroker {
             error!(%error, "the broker did not stop cleanly");
         }
         info!("the broker has stopped");
-    }
-}
-
-struct StandbyPeers {
-    router: Arc<Router>,
-    /// It owns these peers, hence the weak reference.
-    own: OnceLock<Weak<Standby>>,
-    time_limit: Duration,
-}
-
-impl Peers for StandbyPeers {
-    fn step(&self, broker: u32, step: Step) -> BoxFuture<'_, Reply<Report>> {
-        Box::pin(async move {
-            let stopping = || RequestError::Unavailable("The broker is stopping".to_owned());
-            let admin: Arc<dyn Admin> = match NodeId(broker) {
-                other if other != self.router.own => admin_of(&self.router, other, self.time_limit),
-                _ => self
-                    .own
-                    .get()
-                    .and_then(Weak::upgrade)
-                    .ok_or_else(stopping)?,
-            };
-            admin.call(StandbyStep { step }).await
-        })
     }
 }
 

@@ -52,8 +52,7 @@ impl Peers for StorePeers {
     fn view(&self) -> ClusterView {
         let Router { nodes, view, .. } = &*self.router;
         let (record, led) = (
-            nodes
-                .record()
+            self.router.local.role.record()
                 .and_then(|it| it.record())
                 .unwrap_or_default(),
             view.led(),
@@ -80,9 +79,8 @@ impl Peers for StorePeers {
     }
 }
 
-/// Lets the store's guard see the cluster, and the partitions its permit.
+/// Lets the store's guard see the cluster.
 pub fn connect(store: &OwnedStore, router: &Arc<Router>, membership: &Arc<Membership>) {
-    router.local.permit.get_or_init(|| store.subscribe());
     store.meet_others(Arc::new(StorePeers {
         router: Arc::clone(router),
         membership: Arc::downgrade(membership),

@@ -284,8 +284,7 @@ impl Collecting for OfPartition<'_> {
     fn is_restoring(&self) -> bool {
         let pins = self
             .local
-            .indexes
-            .get()
+            .role.indexes()
             .and_then(|it| it.pins(self.partition));
         pins.and_then(|it| it.shown().index())
             .is_some_and(|it| it.is_restoring())
@@ -304,7 +303,7 @@ impl Collecting for OfPartition<'_> {
     async fn search(&self, question: Question) -> Result<Answer, QueryError> {
         // Items that the index does not have yet would be left out in silence.
         if let (Some(indexes), Some(replica)) = (
-            self.local.indexes.get(),
+            self.local.role.indexes(),
             self.local.partitions.get(self.partition),
         ) && !indexes
             .catches_up(replica.applied(), CATCH_UP_TIMEOUT)

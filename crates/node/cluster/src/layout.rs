@@ -44,7 +44,7 @@ pub fn open(config: &BrokerConfig, router: &Router) {
 pub async fn follow(config: Arc<BrokerConfig>, router: Arc<Router>, exporters: Arc<Exporters>) {
     let (config, router) = (&config, &*router);
     let following = async {
-        while router.nodes.ownership().is_some() {
+        while router.local.role.ownership().is_some() {
             let layout = next(config, router).await;
             let store = exporters.store();
             store.inspect(|it| it.set_cluster_size(layout.size()));
@@ -57,7 +57,7 @@ pub async fn follow(config: Arc<BrokerConfig>, router: Arc<Router>, exporters: A
 
 /// The number of replicas that share the memory budget, now or after the running change.
 pub fn budget_shares(config: &BrokerConfig, router: &Router) -> usize {
-    let record = router.nodes.record().and_then(|it| it.record());
+    let record = router.local.role.record().and_then(|it| it.record());
     let expected = record.map_or(0, |it| {
         expected_layout(&it).partitions_of(config.node_id).len()
     });
@@ -65,7 +65,7 @@ pub fn budget_shares(config: &BrokerConfig, router: &Router) -> usize {
 }
 
 fn recorded(router: &Router) -> Option<Announcement> {
-    let record = router.nodes.record()?.record()?;
+    let record = router.local.role.record()?.record()?;
     Some(Announcement {
         source: Source::Record,
         epoch: record.epoch,
@@ -87,7 +87,7 @@ fn publish(router: &Router, own: Announcement) {
 pub fn publish_growth(config: &BrokerConfig, router: &Router) {
     let (layout, local) = (config.cluster.layout(), &router.local);
     let is_grown = |own: &Announcement| own.layout.version < layout.version;
-    if local.standby.get().is_none() || !router.nodes.layouts.0.borrow().own.iter().any(is_grown) {
+    if local.role.standby().is_none() || !router.nodes.layouts.0.borrow().own.iter().any(is_grown) {
         return;
     }
     for id in layout
@@ -122,7 +122,7 @@ fn latest(router: &Router) -> Option<Announcement> {
         // Each broker of a standby grows when its own data reaches that point.
         let is_growth = |heard: &Layout| {
             let grown = own.layout.clone().with_partitions(heard.partition_count());
-            router.local.standby.get().is_some()
+            router.local.role.standby().is_some()
                 && (grown.version, &grown.placement) == (heard.version, &heard.placement)
         };
         let better = better.filter(|it| !is_growth(&it.layout));
@@ -139,7 +139,7 @@ fn latest(router: &Router) -> Option<Announcement> {
 
 /// Waits for another layout than the one in effect, and makes it durable.
 pub async fn next(config: &Arc<BrokerConfig>, router: &Router) -> Layout {
-    let (register, mut is_stored) = (router.nodes.record(), false);
+    let (register, mut is_stored) = (router.local.role.record(), false);
     let mut contacts = router.nodes.layouts.0.subscribe();
     loop {
         let record_changed = register.map(|it| it.changed());
@@ -178,7 +178,7 @@ pub async fn next(config: &Arc<BrokerConfig>, router: &Router) -> Layout {
 }
 
 async fn store(config: &Arc<BrokerConfig>, router: &Router, layout: &Layout) -> bool {
-    if let Some(register) = router.nodes.record()
+    if let Some(register) = router.local.role.record()
         && !register.store().await
     {
         return false;

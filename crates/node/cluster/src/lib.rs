@@ -28,6 +28,7 @@ mod remote_waits;
 pub mod request_kind;
 pub mod requests;
 mod rights_cache;
+pub mod role;
 pub mod roll_call;
 pub mod router;
 pub mod scaling;

@@ -1,12 +1,11 @@
 //! The partitions of this node, for its own gateway, its management API and other nodes.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
 use skep_backup_service::archive::Journals;
-use skep_consumers::index::Indexes;
 use skep_dispatch::{BrokerError, Capacity, QueryError};
 use skep_engine::tables::{backups, checkpoint};
 use skep_partition::admission::{Admission, DiskSpace, NodeResources, Ticket, Work, expires};
@@ -30,7 +29,7 @@ use crate::partition::{Partition, Partitions};
 use crate::remote_waits::RemoteWaits;
 use crate::requests::Requests;
 use crate::rights_cache::RightsCache;
-use crate::standby_reads::Reads;
+use crate::role::NodeRole;
 use crate::vitals::Observations;
 
 /// Timeout for another replica to take over the leadership.
@@ -44,22 +43,18 @@ const WAITS_SENT_MAX: usize = 1_024;
 
 /// The partitions of this node, and the requests that wait for them.
 pub struct LocalPartitions {
+    /// The node's role.
+    pub role: NodeRole,
     /// The partitions.
     pub partitions: Arc<Partitions>,
     /// Requests that wait for answers.
     pub requests: Arc<Requests>,
-    /// The indexes; not set if they are switched off, and on a gateway.
-    pub indexes: OnceLock<Arc<Indexes>>,
     /// The log archives; empty without continuous backup.
     pub journals: Journals,
     /// Activations that wait for jobs of any of the partitions.
     pub job_waiters: Arc<JobWaiters>,
-    /// Set before a broker accepts requests.
-    pub identity_gate: OnceLock<IdentityGate>,
     /// Whether another site may have taken over.
     pub fence: SiteFence,
-    /// Set on a standby broker, whose replicas do not run.
-    pub standby: OnceLock<Arc<Reads>>,
     /// What the partitions share.
     pub node: Arc<NodeResources>,
     /// What the clients share.
@@ -76,22 +71,19 @@ pub struct LocalPartitions {
     pub gate: Gate,
     limits: FlowControl,
     leaves: AtomicBool,
-    /// The permit of the backup store, if the broker has one.
-    pub permit: OnceLock<tokio::sync::watch::Receiver<skep_ownership::Permit>>,
 }
 
 impl LocalPartitions {
     /// Creates the interface to these partitions.
-    pub fn new(partitions: Partitions, limits: FlowControl) -> LocalPartitions {
+    pub fn new(role: NodeRole, partitions: Partitions, limits: FlowControl) -> LocalPartitions {
         let node = Arc::clone(&limits.node);
         LocalPartitions {
+            role,
             limits,
             partitions: Arc::new(partitions),
             requests: Arc::new(Requests::new()),
-            indexes: OnceLock::new(),
             journals: Journals::default(),
             job_waiters: Arc::default(),
-            standby: OnceLock::new(),
             remote_waits: RemoteWaits::default(),
             remote_commands: RemoteWaits::default(),
             capacity: Capacity::new(node.budget),
@@ -100,8 +92,6 @@ impl LocalPartitions {
             introducer: Default::default(),
             rights: RightsCache::default(),
             waits_sent: Semaphore::new(WAITS_SENT_MAX),
-            identity_gate: OnceLock::new(),
-            permit: OnceLock::new(),
             fence: SiteFence::default(),
             gate: Gate::default(),
             leaves: AtomicBool::new(false),
@@ -127,7 +117,7 @@ impl LocalPartitions {
         partition: PartitionId,
         command: Command,
     ) -> Result<ResponseResult, BrokerError> {
-        if let Some(standby) = self.standby.get() {
+        if let Some(standby) = self.role.standby() {
             return Box::pin(standby.execute(&self.partitions.view, partition, command)).await;
         }
         let Some(target) = self.partitions.get(partition) else {
@@ -145,8 +135,7 @@ impl LocalPartitions {
             return Err(BrokerError::PartitionLeaderMismatch { partition });
         }
         let identity_gate = self
-            .identity_gate
-            .get()
+            .role.identity_gate()
             .filter(|_| IdentityGate::concerns(&command));
         if let Some(gate) = identity_gate {
             Box::pin(gate.admit_change(&target)).await?;
@@ -212,13 +201,13 @@ impl LocalPartitions {
         partition: PartitionId,
         command: Command,
     ) -> Result<Result<Preview, Rejection>, BrokerError> {
-        if let Some(standby) = self.standby.get() {
+        if let Some(standby) = self.role.standby() {
             return Box::pin(standby.dry_run(partition, command)).await;
         }
         let Some(target) = self.partitions.get(partition) else {
             return Err(BrokerError::PartitionLeaderMismatch { partition });
         };
-        let identity_gate = command.identity_query().and(self.identity_gate.get());
+        let identity_gate = command.identity_query().and(self.role.identity_gate());
         let (sender, answer) = oneshot::channel();
         let submitted = target.inbox.submit(Work::DryRun(DryRun {
             command,
@@ -268,8 +257,8 @@ impl LocalPartitions {
         partition: PartitionId,
         question: Question,
     ) -> Result<Answer, QueryError> {
-        let indexes = self.indexes.get().ok_or(QueryError::Disabled)?;
-        let is_standby = self.standby.get().is_some();
+        let indexes = self.role.indexes().ok_or(QueryError::Disabled)?;
+        let is_standby = self.role.standby().is_some();
         let target = self
             .partitions
             .get(partition)
@@ -278,7 +267,7 @@ impl LocalPartitions {
             let reason = format!("this node has no complete replica of partition {partition}");
             QueryError::Unavailable(reason)
         })?;
-        match self.standby.get() {
+        match self.role.standby() {
             Some(standby) => Box::pin(standby.search(indexes, partition, question)).await,
             None => indexes.answer(target.applied(), question).await,
         }

@@ -141,10 +141,6 @@ impl Membership {
             departure: Sender::new(None),
         });
         membership.find_diverged_data();
-        router
-            .nodes
-            .membership
-            .get_or_init(|| Arc::<Membership>::downgrade(&membership));
         membership
     }
 
@@ -177,14 +173,13 @@ impl Membership {
     }
 
     fn is_standby(&self) -> bool {
-        self.router.local.standby.get().is_some()
+        self.router.local.role.standby().is_some()
     }
 
     fn has_promised(&self) -> bool {
         self.router
             .local
-            .identity_gate
-            .get()
+            .role.identity_gate()
             .is_some_and(|gate| (gate.has_promised)())
     }
 
@@ -226,8 +221,7 @@ impl Membership {
             let raft = partition.raft.get();
             let replica = Replica {
                 lacks_index: local
-                    .indexes
-                    .get()
+                    .role.indexes()
                     .is_some_and(|it| !it.is_open(partition.id)),
                 ..raft.map(Replica::of).unwrap_or_default()
             };

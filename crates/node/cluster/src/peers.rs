@@ -29,21 +29,20 @@ use tokio::sync::Notify;
 use tracing::{debug, warn};
 
 pub use self::consensus::Members;
-pub(crate) use self::layout::Surveyed;
-pub(crate) use self::reporter::Reporter;
+pub use self::layout::Surveyed;
+pub use self::reporter::Reporter;
 pub use self::status::tell_status;
 use crate::access_checks::{AccessChecks, declared_in};
 use crate::announcements::Layouts;
 use crate::catch_up::fetch::Leader;
 use crate::catch_up::turns::Turns;
-use crate::catch_up::{Transfers, serve};
+use crate::catch_up::serve;
 use crate::drain::{participant, wire};
 use crate::local_partitions::LocalPartitions;
 use crate::record::handshake::{self, PeerIdentities};
 use crate::request_kind::RequestKind;
 use crate::rights_cache::UNKNOWN_RIGHTS;
 use crate::roll_call;
-use crate::roll_call::Standing;
 use crate::topology::ClusterView;
 
 /// Messages of the consensus.
@@ -66,24 +65,15 @@ const PROBE_TIMEOUT: Duration = Duration::from_millis(250);
 /// The other nodes. They can only be reached after joining the cluster.
 #[derive(Default)]
 pub struct Peers {
+    /// A single broker may join only when its cluster grows.
     transport: OnceLock<Transport>,
-    /// Only set on a broker.
-    transfers: OnceLock<Arc<Transfers>>,
     /// For sending the log to replicas that catch up.
     turns: Turns,
     is_short_of_cpu: AtomicBool,
-    /// Only set on a broker. It owns this, hence the weak reference.
-    pub(crate) membership: OnceLock<Weak<dyn Reporter>>,
-    /// Only set on a broker of a primary. It owns this, hence the weak reference.
-    pub(crate) scaling: OnceLock<Weak<dyn Surveyed>>,
     pub(crate) layouts: Layouts,
     /// Notified when a node has connected that has not received any status yet.
     greet: Notify,
-    /// Only set on a broker: whether its data belongs to it.
-    standing: OnceLock<Standing>,
     identities: PeerIdentities,
-    /// Only set on a broker that is not a standby.
-    record: OnceLock<Arc<skep_record::Register>>,
     /// The incarnations of this cluster's brokers that were refused.
     refused: Mutex<BTreeMap<NodeId, [u8; 16]>>,
 }
@@ -105,20 +95,6 @@ impl Peers {
                 ),
                 false => tracing::info!("this node is no longer short of CPU"),
             }
-        }
-    }
-
-    /// Enables the transfer of content to and from other nodes.
-    pub fn move_content(&self, transfers: Arc<Transfers>) {
-        if self.transfers.set(transfers).is_err() {
-            unreachable!("a broker starts once");
-        }
-    }
-
-    /// Enables answers to other brokers that ask about the cluster's partitions.
-    pub fn answer_roll_calls(&self, standing: Standing) {
-        if self.standing.set(standing).is_err() {
-            unreachable!("a broker starts once");
         }
     }
 
@@ -147,32 +123,6 @@ impl Peers {
     ) -> Result<Bytes, RequestError> {
         let transport = self.transport.get().ok_or(SendError::NotConnected(node))?;
         transport.request(node, NEWS, request, time_limit).await
-    }
-
-    /// The record in this broker's data directory, if the data belongs to it.
-    pub fn ownership(&self) -> Option<&Arc<Ownership>> {
-        match self.standing.get() {
-            Some(Standing::Owner(ownership)) => Some(ownership),
-            _ => None,
-        }
-    }
-
-    /// Records which partitions have a leader: a broker without any data of such a partition is
-    /// informed of it.
-    async fn note_led(&self, view: &ClusterView) {
-        let Some(ownership) = self.ownership() else {
-            return;
-        };
-        let known = ownership.led();
-        let led = view.led().into_iter().filter(|id| !known.contains(id));
-        let led: Vec<u32> = led.collect();
-        if !led.is_empty() {
-            let ownership = Arc::clone(ownership);
-            let noted = tokio::task::spawn_blocking(move || ownership.note_led(led));
-            if let Err(error) = noted.await {
-                warn!(%error, "the partitions that have a leader could not be recorded");
-            }
-        }
     }
 
     /// Sends a request about a partition to its presumed leader.
@@ -306,6 +256,37 @@ impl Leader for RemoteLeader {
 pub type Management =
     Box<dyn Fn(ManagementRequest) -> Option<BoxFuture<'static, NodeAnswer>> + Send + Sync>;
 
+/// The services that answer other nodes in each role. They own the connections, hence the weak
+/// references.
+pub enum Services {
+    /// A standalone gateway has none.
+    Gateway,
+    /// Those of a standby broker.
+    Standby {
+        /// Compares the data of the brokers.
+        membership: Weak<dyn Reporter>,
+    },
+    /// Those of a primary broker.
+    Primary {
+        /// Compares the data of the brokers.
+        membership: Weak<dyn Reporter>,
+        /// Changes the layout.
+        scaling: Weak<dyn Surveyed>,
+        /// Its exporters, which do not own the connections.
+        exporters: Arc<Exporters>,
+    },
+}
+
+impl Services {
+    /// The exporters of a primary.
+    pub const fn exporters(&self) -> Option<&Arc<Exporters>> {
+        match self {
+            Services::Primary { exporters, .. } => Some(exporters),
+            Services::Gateway | Services::Standby { .. } => None,
+        }
+    }
+}
+
 /// Handles the messages of other nodes.
 pub struct NodeHandler {
     /// The connections to them. They own this handler, hence the weak reference.
@@ -314,8 +295,8 @@ pub struct NodeHandler {
     pub view: Arc<ClusterView>,
     /// This node's partitions.
     pub local: Arc<LocalPartitions>,
-    /// This node's exporters, if it is a broker.
-    pub exporters: Option<Arc<Exporters>>,
+    /// The services of its role.
+    pub services: Services,
     /// This node's management API.
     pub management: Management,
     /// The identity that other nodes receive.
@@ -367,13 +348,13 @@ impl NodeHandler {
                         None => {}
                     }
                 }
-                self.register().inspect(|it| it.identified(from.0));
+                self.local.role.record().inspect(|it| it.identified(from.0));
                 if self.is_member(from) {
                     status
                         .exporters
                         .iter()
                         .for_each(|told| self.local.journals.hear(told));
-                    self.exporters.iter().for_each(|own| own.hear(&status));
+                    self.services.exporters().inspect(|own| own.hear(&status));
                 }
                 let status = NodeStatus {
                     exporters: Vec::new(),
@@ -395,7 +376,10 @@ impl NodeHandler {
     }
 
     fn membership(&self) -> Option<Arc<dyn Reporter>> {
-        self.nodes.upgrade()?.membership.get()?.upgrade()
+        match &self.services {
+            Services::Gateway => None,
+            Services::Standby { membership } | Services::Primary { membership, .. } => membership.upgrade(),
+        }
     }
 
     /// Answers a request about this node as a whole, if it can.
@@ -412,12 +396,15 @@ impl NodeHandler {
             RequestKind::AccessChecks => None,
             RequestKind::Layout | RequestKind::Survey if from >= GATEWAY_MIN => None,
             RequestKind::Layout => ready(nodes.layouts.answer(&self.view, from, body)?),
-            RequestKind::Survey => nodes.scaling.get()?.upgrade()?.answer_survey(body),
+            RequestKind::Survey => match &self.services {
+                Services::Primary { scaling, .. } => scaling.upgrade()?.answer_survey(body),
+                Services::Gateway | Services::Standby { .. } => None,
+            },
             RequestKind::Record => Some(self.answer_record(from, request.slice_ref(body))),
             RequestKind::Vitals => ready(self.local.observations.answer(from, body)?),
             RequestKind::MemberReport => self.membership()?.serve(body),
             RequestKind::RollCall => ready(roll_call::answer(
-                nodes.standing.get()?,
+                &self.local.role.primary()?.standing,
                 &self.local.partitions,
             )),
             RequestKind::Drain => {
@@ -517,11 +504,11 @@ impl Handler for NodeHandler {
                 // lost its volume may not know the brokers of its former cluster.
                 let may_be_lost = |it: &Arc<Ownership>| it.empty_start() != EmptyStart::Accepted;
                 if self.view.topology().members() == [self.own.node.0]
-                    && nodes.ownership().is_some_and(may_be_lost)
+                    && self.local.role.ownership().is_some_and(may_be_lost)
                 {
                     nodes.learn(std::slice::from_ref(&peer.address));
                 }
-                if let Some(register) = nodes.record() {
+                if let Some(register) = self.local.role.record() {
                     register.connected(peer.node.0);
                 }
                 self.local.gate.broker_connected();
@@ -531,19 +518,14 @@ impl Handler for NodeHandler {
     }
 
     fn handshake_payload(&self) -> Bytes {
-        let nodes = self.nodes.upgrade();
-        let ownership = nodes.as_ref().and_then(|nodes| nodes.ownership());
+        let ownership = self.local.role.ownership();
         ownership.map_or_else(Bytes::new, |ownership| {
             handshake::handshake_payload(ownership)
         })
     }
 
     fn admits(&self, peer: &Identity, payload: Bytes) -> Result<(), String> {
-        let nodes = self.nodes.upgrade();
-        let Some((nodes, ownership)) = nodes
-            .as_ref()
-            .and_then(|nodes| Some((nodes, nodes.ownership()?)))
-        else {
+        let Some((nodes, ownership)) = self.nodes.upgrade().zip(self.local.role.ownership()) else {
             if self.own.node >= skep_transport::GATEWAY_MIN {
                 let id = handshake::cluster_id_in(payload);
                 self.local.introducer.hear(peer.node, id);
@@ -569,7 +551,7 @@ impl Handler for NodeHandler {
         self.nodes
             .upgrade()
             .inspect(|it| it.layouts.disconnected(peer));
-        if let Some(register) = self.register() {
+        if let Some(register) = self.local.role.record() {
             register.disconnected(peer.0);
         }
         self.checks.forget(peer);
@@ -637,10 +619,10 @@ impl Handler for NodeHandler {
         match channel {
             CONSENSUS => self.answer_raft(from, &payload),
             CONTENT => {
-                let nodes = self.nodes.upgrade();
-                let Some(transfers) = nodes.and_then(|nodes| nodes.transfers.get().cloned()) else {
+                let Some(primary) = self.local.role.primary() else {
                     return refuse("no snapshot is offered here");
                 };
+                let transfers = Arc::clone(&primary.transfers);
                 Box::pin(async move {
                     let answer = serve::answer(&transfers, payload).await;
                     answer.map_err(|error| error.to_string())

@@ -16,8 +16,7 @@ const HOLD_MAX: Duration = Duration::from_secs(8);
 impl LocalPartitions {
     /// Whether the permit lets commands pass at once.
     pub(crate) fn is_permitted(&self) -> bool {
-        self.permit
-            .get()
+        self.role.permit()
             .is_none_or(|it| it.borrow().commands == Admission::Accept)
     }
 
@@ -33,7 +32,7 @@ impl LocalPartitions {
             command.intent,
             Intent::Identity(Initialize | Protect | Replace | SetUp)
         );
-        let Some(mut permits) = self.permit.get().filter(|_| !is_setup).cloned() else {
+        let Some(mut permits) = self.role.permit().filter(|_| !is_setup).cloned() else {
             return Ok(());
         };
         if !self.partitions.view.leads(partition) {

@@ -25,6 +25,8 @@ use tokio::time::sleep;
 use tracing::debug;
 
 use self::host::{BrokerHost, Storage};
+use crate::peers::Peers;
+use crate::roll_call::Standing;
 use crate::router::Router;
 
 /// How often the facts that send no notification are compared, in memory.
@@ -44,16 +46,15 @@ pub struct RecordService {
     restored_routing: Option<u32>,
 }
 
-impl RecordService {
-    /// Reads the stored copy and applies its switches. Call it when the owner of the directory is
-    /// known, and before the partitions start.
-    pub fn open(
-        config: &BrokerConfig,
-        data: &DataDir,
-        router: &Arc<Router>,
-        exporters: &Arc<Exporters>,
-    ) -> io::Result<RecordService> {
-        let ownership = router.nodes.ownership().cloned();
+/// Reads the stored copy and applies its switches. Call it before the partitions start.
+pub fn open_register(
+    config: &BrokerConfig,
+    data: &DataDir,
+    standing: &Standing,
+    nodes: &Arc<Peers>,
+    exporters: &Arc<Exporters>,
+) -> io::Result<Arc<Register>> {
+        let ownership = standing.ownership().cloned();
         let own = Identity {
             node: config.node_id,
             directory: ownership.as_ref().map(|it| it.directories().0),
@@ -64,13 +65,24 @@ impl RecordService {
             ownership,
         };
         let stored = storage.load()?;
-        let host = Arc::new(BrokerHost::new(storage, &router.nodes, exporters));
+        let host = Arc::new(BrokerHost::new(storage, nodes, exporters));
         let register = Arc::new(Register::new(own, stored, host, process_nonce()));
         if let Some(record) = register.record() {
             exporters.set_cluster_id(&record.cluster_id);
         }
-        router.nodes.replicate_record(Arc::clone(&register));
-        Ok(RecordService {
+        Ok(register)
+}
+
+impl RecordService {
+    /// For a primary with this register.
+    pub fn new(
+        config: &BrokerConfig,
+        data: &DataDir,
+        register: Arc<Register>,
+        router: &Arc<Router>,
+        exporters: &Arc<Exporters>,
+    ) -> RecordService {
+        RecordService {
             register,
             router: Arc::clone(router),
             exporters: Arc::clone(exporters),
@@ -78,7 +90,7 @@ impl RecordService {
             restored_routing: data
                 .restored()
                 .map(|it| it.message_partitions.unwrap_or(it.partition_count)),
-        })
+        }
     }
 
     /// This broker's copy, for operators.
@@ -155,7 +167,7 @@ impl RecordService {
     }
 
     async fn propose(&self) -> Result<(), skep_record::ChangeError> {
-        let (view, Some(ownership)) = (&self.router.view, self.router.nodes.ownership()) else {
+        let (view, Some(ownership)) = (&self.router.view, self.router.local.role.ownership()) else {
             return Ok(());
         };
         let (layout, node) = (self.config.cluster.layout(), self.config.node_id);

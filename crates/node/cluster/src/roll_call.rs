@@ -29,6 +29,16 @@ pub enum Standing {
     Misfit(String),
 }
 
+impl Standing {
+    /// The owner, if the directory belongs to this broker.
+    pub const fn ownership(&self) -> Option<&Arc<Ownership>> {
+        match self {
+            Standing::Owner(ownership) => Some(ownership),
+            Standing::Misfit(_) => None,
+        }
+    }
+}
+
 /// What a broker knows about the cluster's partitions.
 #[derive(Clone, PartialEq, Message)]
 pub struct Answer {

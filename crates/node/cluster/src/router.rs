@@ -84,12 +84,12 @@ pub struct Router {
 
 impl Router {
     /// The router of a node that has not joined its cluster yet.
-    pub fn new(own: NodeId, local: LocalPartitions) -> Router {
+    pub fn new(own: NodeId, local: LocalPartitions, nodes: Arc<Peers>) -> Router {
         Router {
             own,
             view: Arc::clone(&local.partitions.view),
             local: Arc::new(local),
-            nodes: Arc::default(),
+            nodes,
             stats: RequestStats::new(),
             refusals: Mutex::default(),
         }
@@ -451,7 +451,7 @@ fn unanswered(error: RequestError) -> BrokerError {
 
 impl Brokers for Router {
     fn cluster_id(&self) -> Option<String> {
-        self.nodes.ownership()?.cluster_id()
+        self.local.role.ownership()?.cluster_id()
     }
 
     fn introduction(&self, api: ApiKind) -> Option<Introduction> {

@@ -27,7 +27,6 @@ use tracing::{info, warn};
 
 pub use self::host::{Host, Obstacle, Usage};
 use crate::membership::Membership;
-use crate::peers::Surveyed;
 use crate::router::Router;
 
 /// How long a request waits for new brokers after it has opened the internal port. They dial it
@@ -53,26 +52,20 @@ impl Scaling {
     pub fn new(
         config: Arc<BrokerConfig>,
         router: Arc<Router>,
+        register: Arc<Register>,
         membership: Arc<Membership>,
         host: Box<dyn Host>,
         obstacle: Obstacle,
     ) -> Arc<Scaling> {
-        let register = router.nodes.record().expect("a primary has a register");
-        let scaling = Arc::new(Scaling {
+        Arc::new(Scaling {
             config,
-            router: Arc::clone(&router),
-            register: Arc::clone(register),
+            router,
+            register,
             membership,
             host,
             obstacle,
             waiting: Mutex::default(),
-        });
-        let surveyed: Arc<dyn Surveyed> = scaling.clone();
-        router
-            .nodes
-            .scaling
-            .get_or_init(|| Arc::downgrade(&surveyed));
-        scaling
+        })
     }
 
     /// The record, if this broker is a member of it.

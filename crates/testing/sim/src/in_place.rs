@@ -289,6 +289,7 @@ impl Brokers {
             peers: process.clone(),
             disk: process,
             identity: None,
+            participation: Default::default(),
         };
         let in_place = InPlace::start(host, broker.switch.clone());
         (broker.census, broker.in_place) = (None, Some(Arc::clone(&in_place)));

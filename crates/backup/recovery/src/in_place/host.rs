@@ -10,13 +10,15 @@ use skep_backup::Cancel;
 use skep_data_dir::{Incarnation, Switch};
 
 use crate::identity::Keeper;
+use crate::in_place::part::Participation;
 use crate::in_place::read::Read;
 
 /// A broker.
 pub struct Host {
     /// Its node id.
     pub id: u32,
-
+    /// Its part in a restore, which also decides whether identity may change.
+    pub participation: Participation,
     /// Identifies its release. A restore needs the same on all brokers.
     pub release: String,
     /// Its clock.

@@ -1,70 +1,23 @@
 //! What a broker knows of the restores in place that it takes part in or leads.
 
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use skep_admin::orders::{FailedRestore, Order, Part, Report};
+use skep_admin::orders::{FailedRestore, Order, Report};
 use skep_admin::{PartStage, Reply, RequestError, Selection};
 use skep_backup::Cancel;
-use skep_data_dir::Incarnation;
 use tokio::sync::watch;
 
 use crate::in_place::host::Host;
-use crate::in_place::read::Read;
-
-/// An incarnation as orders and reports carry it.
-pub fn hex(incarnation: Incarnation) -> String {
-    format!("{:032x}", u128::from_be_bytes(incarnation.0))
-}
+use crate::in_place::part::{Attempt, OwnPart};
 
 /// This broker's part in restores of the running cluster.
 pub struct InPlace {
     pub(super) host: Host,
-    part: Mutex<Option<OwnPart>>,
     led: Mutex<Option<Arc<Led>>>,
     /// Held during every change of the data directory: orders can overtake each other.
     pub(super) changing: tokio::sync::Mutex<()>,
     /// True as soon as this broker has to start again with other content.
     switches: watch::Sender<bool>,
-}
-
-/// One participation in a restore. Tasks that outlive it recognise it by its address, since two
-/// coordinators can choose the same id.
-pub struct Attempt {
-    /// The restore.
-    pub id: String,
-    /// The coordinator.
-    pub led_by: u32,
-    /// What was read for it.
-    pub read: Arc<Read>,
-    /// Stops the preparation.
-    pub cancel: Cancel,
-}
-
-/// This broker's part in a restore.
-pub struct OwnPart {
-    /// The restore.
-    pub attempt: Arc<Attempt>,
-    /// How far it is.
-    pub stage: PartStage,
-    /// The incarnation of what is prepared.
-    pub incarnation: Option<Incarnation>,
-    /// Why it has failed.
-    pub failure: Option<String>,
-}
-
-impl OwnPart {
-    /// What others see of it.
-    pub fn shown(&self) -> Part {
-        Part {
-            id: self.attempt.id.clone(),
-            stage: self.stage,
-            read_bytes: self.attempt.read.done.load(Ordering::Relaxed),
-            total_bytes: self.attempt.read.total.load(Ordering::Relaxed),
-            incarnation: self.incarnation.map(hex),
-            failure: self.failure.clone(),
-        }
-    }
 }
 
 /// A restore that this broker leads or has led since it started.
@@ -111,7 +64,6 @@ impl InPlace {
     pub(super) fn new(host: Host) -> InPlace {
         InPlace {
             host,
-            part: Mutex::default(),
             led: Mutex::default(),
             changing: tokio::sync::Mutex::default(),
             switches: watch::Sender::new(false),
@@ -125,12 +77,6 @@ impl InPlace {
         let _ = switches.wait_for(|switches| *switches).await;
     }
 
-    /// Whether this broker may have to leave its data at any moment.
-    pub fn has_promised(&self) -> bool {
-        let stage = self.part().as_ref().map(|part| part.stage);
-        matches!(stage, Some(PartStage::Promised | PartStage::Switching))
-    }
-
     /// Lets this broker start again, with other content.
     pub(super) fn leave(&self) {
         self.switches.send_replace(true);
@@ -138,8 +84,7 @@ impl InPlace {
 
     /// Its part in the restore that is in progress.
     pub(super) fn part(&self) -> MutexGuard<'_, Option<OwnPart>> {
-        // Every change leaves the value consistent.
-        self.part.lock().unwrap_or_else(PoisonError::into_inner)
+        self.host.participation.lock()
     }
 
     /// The last restore that it leads or has led.

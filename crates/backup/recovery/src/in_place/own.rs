@@ -10,7 +10,8 @@ use skep_data_dir::{Incarnation, Promise, Stage, Switch};
 use tracing::{info, warn};
 
 use crate::in_place::host::Host;
-use crate::in_place::node::{Attempt, InPlace, OwnPart, hex};
+use crate::in_place::node::{InPlace};
+use crate::in_place::part::{Attempt, OwnPart, hex};
 
 /// How often a participant checks whether its restore is still coordinated.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);

@@ -3,12 +3,14 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use skep_cluster::identity_gate::IdentityGate;
 use skep_cluster::router::Router;
 use skep_config::{AuthenticationConfig, BrokerConfig};
-use skep_data_dir::AdminRequest;
+use skep_data_dir::{AdminRequest, IdentityFile as _, KeptIdentity};
 use skep_gateway::IdentityRecovery;
 use skep_protocol::access::IdSet;
 use skep_recovery::identity::{Identity, Keeper};
+use skep_recovery::in_place::Participation;
 
 use crate::BrokerError;
 
@@ -30,9 +32,22 @@ pub fn open(config: &BrokerConfig, router: &Arc<Router>) -> Result<Arc<Keeper>, 
         },
     });
     let keeper = Keeper::open(config, Box::new(identity)).map(Arc::new);
-    keeper.map_err(|error| BrokerError::DataDirectory(format!(
+    keeper.map_err(unreadable)
+}
+
+/// The gate of a broker whose part in restores is this.
+pub fn gate(config: &BrokerConfig, participation: Participation) -> Result<IdentityGate, BrokerError> {
+    let kept = KeptIdentity::read(&config.data.directory).map_err(unreadable)?;
+    Ok(IdentityGate {
+        restore_id: kept.map(|kept| kept.restore_id),
+        has_promised: Box::new(move || participation.has_promised()),
+    })
+}
+
+fn unreadable(error: impl std::fmt::Display) -> BrokerError {
+    BrokerError::DataDirectory(format!(
         "{error}. Copy the file from another broker. If the cluster has served clients since its last in-place restore, you can delete it instead"
-    )))
+    ))
 }
 
 struct OwnCluster(IdentityRecovery);

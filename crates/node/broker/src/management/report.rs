@@ -33,7 +33,7 @@ pub async fn report(node: &ManagedNode) -> BrokerReport {
         (space(&directory).ok(), sizes.sum::<io::Result<u64>>().ok())
     });
     let (space, data_bytes) = looked.await.unwrap_or_default();
-    let indexes = node.router.local.indexes.get();
+    let indexes = node.router.local.role.indexes();
     let index_bytes = indexes.map(|indexes| {
         let all = indexes.all().into_iter();
         let open = all.filter_map(|(_, shown)| shown.index());
@@ -59,7 +59,7 @@ pub async fn report(node: &ManagedNode) -> BrokerReport {
 
 async fn replica(node: &ManagedNode, partition: &Partition) -> ReplicaReport {
     let applied = partition.inspect(|replica| replica.bookkeeping.position);
-    let indexes = node.router.local.indexes.get();
+    let indexes = node.router.local.role.indexes();
     let lag = indexes.and_then(|indexes| indexes.lag(partition.id));
     let leads = partition.leads();
     let exporting = node.exporters.of(partition.id);

@@ -72,7 +72,7 @@ impl IndexMetrics {
 
     /// Updates the metrics.
     pub fn set(&self, local: &LocalPartitions) {
-        let Some(indexes) = local.indexes.get() else {
+        let Some(indexes) = local.role.indexes() else {
             return;
         };
         for (id, shown) in indexes.all() {

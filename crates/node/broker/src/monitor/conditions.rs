@@ -112,7 +112,7 @@ impl Findings {
                     format!("Partition {id} refuses commands, because too many are waiting or its write limit is reached"),
                 );
             }
-            let lag = local.indexes.get().and_then(|indexes| indexes.lag(id));
+            let lag = local.role.indexes().and_then(|indexes| indexes.lag(id));
             if let Some(lag) = lag.filter(|lag| lag.delay.as_millis() as i64 > DELAY_MS_MAX) {
                 self.add(
                     Kind::IndexBehind,
@@ -123,7 +123,7 @@ impl Findings {
                 );
             }
         }
-        if let Some(indexes) = local.indexes.get() {
+        if let Some(indexes) = local.role.indexes() {
             self.check_indexes(indexes);
         }
         self.check_exporters(router, exporters);

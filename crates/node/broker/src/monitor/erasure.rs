@@ -136,7 +136,7 @@ impl Erasure {
             self.log_since.take_if(|_| !broker.log.is_erasing());
             self.partitions
                 .retain(|id, _| local.partitions.get(*id).is_some());
-            for (id, shown) in local.indexes.get().map(|it| it.all()).unwrap_or_default() {
+            for (id, shown) in local.role.indexes().map(|it| it.all()).unwrap_or_default() {
                 let last = shown.index().and_then(|index| index.last_deletion());
                 self.step(id, last, (local, broker), now);
             }

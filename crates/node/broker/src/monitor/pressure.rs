@@ -118,7 +118,7 @@ impl Pressure {
             .space
             .map_or(0, |space| space.free);
         if is_low {
-            local.indexes.get().inspect(|indexes| indexes.flush());
+            local.role.indexes().inspect(|indexes| indexes.flush());
             local
                 .partitions
                 .iter()
@@ -159,7 +159,7 @@ fn lags(local: &LocalPartitions, config: &BrokerConfig) -> Vec<((PartitionId, Ki
     let mut all = Vec::new();
     for partition in local.partitions.iter() {
         let id = partition.id;
-        if let Some(lag) = local.indexes.get().and_then(|indexes| indexes.lag(id)) {
+        if let Some(lag) = local.role.indexes().and_then(|indexes| indexes.lag(id)) {
             let backlog = (partition.counters.position.load(Ordering::Relaxed) - lag.position.0)
                 .max(0) as u64;
             all.push((

@@ -78,7 +78,7 @@ impl scaling::Host for Host {
                 let sizes = local.partitions.iter().map(|one| {
                     let state = bytes_below(&data.partition(one.id.0))
                         + bytes_below(&data.chunks(one.id.0));
-                    let index = local.indexes.get().map_or(0, |all| all.bytes(one.id));
+                    let index = local.role.indexes().map_or(0, |all| all.bytes(one.id));
                     (one.id.0, state + index)
                 });
                 let free = space(data.path()).ok().map(|it| it.free);
@@ -106,8 +106,7 @@ impl scaling::Host for Host {
             self.blocking(move |parts| {
                 let local = &parts.router.local;
                 let index = local
-                    .indexes
-                    .get()
+                    .role.indexes()
                     .and_then(|it| it.join_obstacle(partition));
                 let exporters = parts.exporters.join_obstacle(partition);
                 index

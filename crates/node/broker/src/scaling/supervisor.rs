@@ -73,7 +73,7 @@ impl Supervisor {
     }
 
     fn ownership(&self) -> Option<&Arc<Ownership>> {
-        self.parts.router.nodes.ownership()
+        self.parts.router.local.role.ownership()
     }
 
     /// Starts the replicas that need no answer from another broker.
@@ -275,7 +275,7 @@ impl Supervisor {
             parts.transfers.unregister(id);
             parts.exporters.stop_partition(id);
             local.journals.stop_partition(id);
-            local.indexes.get().inspect(|all| all.stop_partition(id));
+            local.role.indexes().inspect(|all| all.stop_partition(id));
         });
         if let Err(error) = stopped.await {
             error!(partition = id.0, %error, "the replica did not stop cleanly");
@@ -295,7 +295,7 @@ impl Supervisor {
         if former.is_empty() || layout.version == 0 || !layout.brokers.contains(&node) {
             return true;
         }
-        let record = parts.router.nodes.record().and_then(|it| it.record());
+        let record = parts.router.local.role.record().and_then(|it| it.record());
         let is_recorded = record.is_some_and(|it| it.layout() == *layout);
         let mut is_done = true;
         for id in former.into_iter().map(PartitionId) {
@@ -325,9 +325,9 @@ impl Supervisor {
         was_reset.map_err(std::io::Error::other)?;
         let parts = self.parts.clone();
         let deleting = tokio::task::spawn_blocking(move || {
-            let indexes = parts.router.local.indexes.get();
+            let indexes = parts.router.local.role.indexes();
             indexes.map_or(Ok(()), |all| all.delete(id))?;
-            let ownership = parts.router.nodes.ownership();
+            let ownership = parts.router.local.role.ownership();
             ownership.inspect(|it| it.note_removed(id.0));
             parts
                 .data

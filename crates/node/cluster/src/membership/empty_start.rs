@@ -59,13 +59,12 @@ async fn inspect(owned: &OwnedStore) -> Result<Finding, BackupError> {
 impl Membership {
     pub(super) fn empty_start(&self) -> EmptyStart {
         self.router
-            .nodes
-            .ownership()
+            .local.role.ownership()
             .map_or(EmptyStart::Unchecked, |it| it.empty_start())
     }
 
     pub(super) fn advance_empty_start(&self, state: EmptyStart) {
-        if let Some(ownership) = self.router.nodes.ownership() {
+        if let Some(ownership) = self.router.local.role.ownership() {
             ownership.advance_empty_start(state);
         }
     }
@@ -136,8 +135,7 @@ impl Membership {
             && self.host.store().is_some()
             && self
                 .router
-                .nodes
-                .ownership()
+                .local.role.ownership()
                 .is_some_and(|it| it.empty_start() == EmptyStart::Unchecked && it.led().is_empty())
     }
 

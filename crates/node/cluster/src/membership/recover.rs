@@ -237,7 +237,7 @@ impl Membership {
 
     /// Continues the cluster record from this broker's copy, if it has one and no quorum.
     pub(super) async fn recover_record(&self) {
-        if let Some(register) = self.router.nodes.record()
+        if let Some(register) = self.router.local.role.record()
             && register.record().is_some()
             && !register.has_quorum()
             && let Err(error) = register.force().await

@@ -112,7 +112,7 @@ impl Membership {
     /// Whether this broker has been removed, and must restart as a spare one. Data that it still has
     /// may be the only copy of work that a forced removal has lost, so it is set aside.
     fn retire(&self, was_member: bool) -> Result<bool, RestoreError> {
-        let ownership = self.router.nodes.ownership().filter(|_| !self.is_member());
+        let ownership = self.router.local.role.ownership().filter(|_| !self.is_member());
         let has_data = ownership.is_some_and(|it| it.has_replicas());
         if has_data {
             warn!("this broker was removed from its cluster, and sets its data aside");
@@ -139,7 +139,7 @@ impl Membership {
             .any(|it| *it == [self.config.node_id]);
         // The contact points of a cluster that began with this broker may name no other.
         let is_empty =
-            self.marker.is_none() && nodes.ownership().is_some_and(|it| it.led().is_empty());
+            self.marker.is_none() && self.router.local.role.ownership().is_some_and(|it| it.led().is_empty());
         // However slow they are, they may have its data.
         let would_found = is_empty && layout.size() == 1;
         let is_unchecked = self.empty_start() == EmptyStart::Unchecked
@@ -191,7 +191,7 @@ impl Membership {
     /// Whether a replica that has had a leader is on the disk, but not open yet. A sole voter waits
     /// for its peers' layout first, and reports no content meanwhile.
     fn has_unopened_work(&self) -> bool {
-        let Some(ownership) = self.router.nodes.ownership() else {
+        let Some(ownership) = self.router.local.role.ownership() else {
             return false;
         };
         let led = ownership.led();
@@ -224,7 +224,7 @@ impl Membership {
 
     fn can_adopt(&self, model: &Report) -> bool {
         // Data of another node id or shape is a mistake in the configuration.
-        let is_own_data = self.is_standby() || self.router.nodes.ownership().is_some();
+        let is_own_data = self.is_standby() || self.router.local.role.ownership().is_some();
         let log = model.store_owner.as_ref().map(|owner| owner.key.as_str());
         is_own_data
             && match model.is_standby {

@@ -11,7 +11,7 @@ use skep_transport::{Shape, Transport};
 use super::{NodeHandler, Peers};
 
 /// Answers the broker that plans or executes a change.
-pub(crate) trait Surveyed: Send + Sync {
+pub trait Surveyed: Send + Sync {
     /// `None` if the request is malformed.
     fn answer_survey(
         self: Arc<Self>,

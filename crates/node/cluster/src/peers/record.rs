@@ -1,11 +1,8 @@
 //! Carries the messages of the cluster record.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use skep_protocol::NodeId;
-use skep_record::Register;
 use skep_record::limits::REQUEST_TIMEOUT;
 use skep_transport::GATEWAY_MIN;
 
@@ -13,17 +10,6 @@ use super::{NEWS, NodeHandler, Peers};
 use crate::record::wire;
 
 impl Peers {
-    /// This broker's replica of the cluster record. Gateways and standbys have none.
-    pub fn record(&self) -> Option<&Arc<Register>> {
-        self.record.get()
-    }
-
-    pub(crate) fn replicate_record(&self, register: Arc<Register>) {
-        if self.record.set(register).is_err() {
-            unreachable!("a broker starts once");
-        }
-    }
-
     pub(crate) async fn ask_record(&self, node: NodeId, request: Bytes) -> Option<Bytes> {
         let transport = self.transport.get()?;
         transport
@@ -48,16 +34,12 @@ impl Peers {
 }
 
 impl NodeHandler {
-    pub(super) fn register(&self) -> Option<Arc<Register>> {
-        self.nodes.upgrade()?.record().cloned()
-    }
-
     pub(super) fn answer_record(
         &self,
         from: NodeId,
         payload: Bytes,
     ) -> BoxFuture<'static, Result<Bytes, String>> {
-        let register = self.register().filter(|_| from < GATEWAY_MIN);
+        let register = self.local.role.record().cloned().filter(|_| from < GATEWAY_MIN);
         Box::pin(async move {
             let register = register.ok_or("only brokers of a primary replicate the record")?;
             wire::answer(&register, &payload)

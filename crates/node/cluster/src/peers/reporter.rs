@@ -8,7 +8,7 @@ use skep_protocol::NodeId;
 use skep_transport::Identity;
 
 /// Exchanges reports with other brokers.
-pub(crate) trait Reporter: Send + Sync {
+pub trait Reporter: Send + Sync {
     /// This broker's encoded report.
     fn introduction(&self) -> Bytes;
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use skep_consumers::exporters::Exporters;
 use skep_protocol::node_message::NodeMessage;
 use tokio::sync::watch;
+use tracing::warn;
 
 use super::{Peers, STATUS_INTERVAL};
 use crate::local_partitions::LocalPartitions;
@@ -21,7 +22,7 @@ pub async fn tell_status(
         // Registered before the check, so that no change in between is missed.
         let mut changed = std::pin::pin!(view.changed.notified());
         changed.as_mut().enable();
-        nodes.note_led(&view).await;
+        note_led(&local, &view).await;
         if let Some(mut status) = view.own_status() {
             if let Some(exporters) = &exporters {
                 exporters.tell(&mut status, |id| view.leads(id));
@@ -39,3 +40,21 @@ pub async fn tell_status(
         }
     }
 }
+
+    /// Records which partitions have a leader: a broker without any data of such a partition is
+    /// informed of it.
+    async fn note_led(local: &LocalPartitions, view: &ClusterView) {
+        let Some(ownership) = local.role.ownership() else {
+            return;
+        };
+        let known = ownership.led();
+        let led = view.led().into_iter().filter(|id| !known.contains(id));
+        let led: Vec<u32> = led.collect();
+        if !led.is_empty() {
+            let ownership = Arc::clone(ownership);
+            let noted = tokio::task::spawn_blocking(move || ownership.note_led(led));
+            if let Err(error) = noted.await {
+                warn!(%error, "the partitions that have a leader could not be recorded");
+            }
+        }
+    }
