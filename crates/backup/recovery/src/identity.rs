@@ -89,7 +89,7 @@ impl Keeper {
     }
 
     /// The restore whose kept identity a partition must have before its identity is used.
-    pub fn restore_id(&self) -> Option<String> {
+    fn restore_id(&self) -> Option<String> {
         self.kept.as_ref().map(|(id, _)| id.clone())
     }
 

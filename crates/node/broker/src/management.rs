@@ -42,7 +42,7 @@ use skep_management::{Health, Node};
 use skep_ownership::State;
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
 use skep_protocol::{
-    CheckpointId, CheckpointIntent, Command, FeatureLevel, Intent, Key, PartitionId, RecordValue,
+    CheckpointId, CheckpointIntent, Command, Intent, Key, PartitionId, RecordValue,
     values,
 };
 use skep_recovery::drill;

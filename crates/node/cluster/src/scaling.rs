@@ -21,7 +21,6 @@ use skep_protocol::NodeId;
 use skep_record::changes::{self, Facts, PlanError, StepId};
 use skep_record::{ChangeError, Register};
 use skep_system::clock::now_ms;
-use skep_transport::GATEWAY_MIN;
 use tokio::time::timeout;
 use tracing::{info, warn};
 

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use skep_engine::tables::checkpoint::Checkpoint;
 use skep_engine::tables::keys;
 use skep_engine::{ChannelLoss, Context, Input, channel_disagrees, channel_loss, channel_state};
-use skep_protocol::{ChannelState, Envelope, EnvelopeBody, Feature, Intent, PartitionId};
+use skep_protocol::{ChannelState, Envelope, EnvelopeBody, Intent, PartitionId};
 use tracing::error;
 
 use crate::limits::{DEPLOYMENT_KEYS_SKIPPED_MAX, LOSS_REPORTED_MS};

@@ -73,7 +73,7 @@ impl Membership {
         self.poll_until(lease, || self.lost_quorums() == self.losses())
             .await;
         let partitions = self.losses();
-        if let Some(reason) = self.refusal(&partitions, &self.reports(), request.force) {
+        if let Some(reason) = self.refusal(&partitions, request.force) {
             return Err(RequestError::Conflict(format!(
                 "{reason}. Nothing was changed"
             )));
@@ -149,7 +149,7 @@ impl Membership {
         ))
     }
 
-    fn refusal(&self, losses: &[LostQuorum], reports: &Reports, force: bool) -> Option<String> {
+    fn refusal(&self, losses: &[LostQuorum], force: bool) -> Option<String> {
         if self.router.view.led().len() as u32 == self.config.partitions_count() {
             return Some("No recovery is needed: every partition has a leader".to_owned());
         }

@@ -10,7 +10,7 @@ use skep_backup::history::{
 };
 use skep_backup::{BackupError, RetryPolicy, StoreOwner};
 use skep_data_dir::{IdentityFile, KeptIdentity, write_store_owner};
-use skep_ownership::{Action, Beginning, BranchMark, ForkChange, Presence, Request, Tenure};
+use skep_ownership::{Action, Beginning, BranchMark, ForkChange, Presence, Request};
 use skep_system::clock::now_ms;
 use tokio::time::sleep;
 use tracing::{info, warn};
