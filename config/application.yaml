@@ -17,7 +17,7 @@ zeebe:
       autoRebalance: true
       # How long a leader may be silent before another broker starts an election; others wait up to twice as long. At least 5 heartbeats, at most 5m (Zeebe's default is 2500ms). Choose several times the time in which brokers answer each other. The same on all brokers.
       electionTimeout: 1s
-      # Highest feature level that the cluster may rise to, at least 2. Set it to the current level before an upgrade to keep a rollback possible. By default the level rises when all brokers are upgraded. docs/guides/upgrade.md explains it.
+      # Highest feature level that the cluster may rise to, at least 5. Set it to the current level before an upgrade to keep a rollback possible. By default the level rises when all brokers are upgraded. docs/guides/upgrade.md explains it.
       maxFeatureLevel:
       # This broker's failure domain, such as an availability zone. A change of the cluster spreads each partition's replicas over the zones.
       zone:

@@ -7,8 +7,8 @@ use axum::response::Response;
 use skep_admin::exporters::Directives;
 use skep_admin::scaling::ClusterState;
 use skep_admin::{
-    Admin, GetClusterRecord, GetClusterState, GetExporterDirectives, GetPurgeStatus,
-    Rebalance, Reply,
+    Admin, GetClusterRecord, GetClusterState, GetExporterDirectives, GetPurgeStatus, Rebalance,
+    Reply,
 };
 
 use crate::changes::Changes;

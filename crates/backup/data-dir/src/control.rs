@@ -148,7 +148,10 @@ pub(crate) fn lock(directory: &Path) -> Result<Option<File>, RestoreError> {
 }
 
 /// Changes the control file durably, unless `change` leaves it as it is.
-pub(crate) fn update(directory: &Path, change: impl FnOnce(&mut Control)) -> Result<(), RestoreError> {
+pub(crate) fn update(
+    directory: &Path,
+    change: impl FnOnce(&mut Control),
+) -> Result<(), RestoreError> {
     let _lock = lock(directory)?;
     let before = Control::open(directory)?;
     let mut control = before.clone();
@@ -165,7 +168,11 @@ pub(crate) fn read<T>(directory: &Path, field: Field<T>) -> Result<Option<T>, Re
 }
 
 /// Replaces or removes one section durably.
-pub(crate) fn write<T>(directory: &Path, field: Field<T>, value: Option<T>) -> Result<(), RestoreError> {
+pub(crate) fn write<T>(
+    directory: &Path,
+    field: Field<T>,
+    value: Option<T>,
+) -> Result<(), RestoreError> {
     update(directory, |control| *field(control.sections()) = value)
 }
 
@@ -249,5 +256,7 @@ pub(crate) fn record_start(directory: &Path, before: &Control) -> Result<(), Res
 
 /// Records that a directory, which may be a copy, has caught up with its cluster.
 pub fn record_fingerprint(directory: &Path) -> Result<(), RestoreError> {
-    update(directory, |control| control.fingerprint = fingerprint(directory))
+    update(directory, |control| {
+        control.fingerprint = fingerprint(directory)
+    })
 }

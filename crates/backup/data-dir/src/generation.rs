@@ -25,7 +25,9 @@ use crate::files::{create_synced, disk, move_synced, names, remove_synced};
 use crate::hold::{LOCK_TIMEOUT, lock_within};
 use crate::marker::Role;
 use crate::sections::{Reset, Sections, Step, Volume};
-use crate::{BROKER_LOCK, DataDirState, Hold, IdentityFile, KeptIdentity, barrier, inspect_data_dir};
+use crate::{
+    BROKER_LOCK, DataDirState, Hold, IdentityFile, KeptIdentity, barrier, inspect_data_dir,
+};
 
 /// The generation that an in-place restore prepares.
 pub(crate) const NEXT: &str = "next-restore";
@@ -163,7 +165,10 @@ impl Places {
         let is_free = |_: &Hold| {
             let file = std::fs::File::open(self.data.join(BROKER_LOCK)).ok();
             file.is_none_or(|file| {
-                !matches!(lock_within(&file, LOCK_TIMEOUT), Err(TryLockError::WouldBlock))
+                !matches!(
+                    lock_within(&file, LOCK_TIMEOUT),
+                    Err(TryLockError::WouldBlock)
+                )
             })
         };
         let hold = Hold::take(&self.data, LOCK_TIMEOUT)

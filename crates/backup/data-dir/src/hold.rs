@@ -67,9 +67,7 @@ pub fn lock_within(lock: &File, time_limit: Duration) -> Result<(), TryLockError
     let end = Instant::now() + time_limit;
     loop {
         match lock.try_lock() {
-            Err(TryLockError::WouldBlock) if Instant::now() < end => {
-                std::thread::sleep(PAUSE)
-            }
+            Err(TryLockError::WouldBlock) if Instant::now() < end => std::thread::sleep(PAUSE),
             result => return result,
         }
     }

@@ -23,9 +23,9 @@ mod target;
 
 pub use activation::Activation;
 pub use control::{
-    fingerprint, is_drill_data, read_clock_leap, read_layout,
-    read_store_owner, read_switches, record_fingerprint, set_drill_data, write_clock_leap,
-    write_layout, write_store_owner, write_switches,
+    fingerprint, is_drill_data, read_clock_leap, read_layout, read_store_owner, read_switches,
+    record_fingerprint, set_drill_data, write_clock_leap, write_layout, write_store_owner,
+    write_switches,
 };
 pub use decisions::{AtStart, Census, Promise};
 pub use directory::{DataDir, export_position, given_index, partition_directory};

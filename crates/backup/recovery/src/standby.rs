@@ -1,17 +1,21 @@
-//! The data of a standby broker: a restore that is not sealed yet
-//! (`docs/internals/formats/standby-data.md`).
+//! A standby cluster: a restore that keeps following the log archive, and can take over.
+//!
+//! `follow` decides what to apply and when, and `sites` changes the roles of sites. Both do all I/O
+//! through the blob store, their traits, the clock and `tokio::time`, so that simulations run the
+//! real code. The other modules keep the data (`docs/internals/formats/standby-data.md`).
 //!
 //! **Invariants**
 //! - The states of all partitions are at one cut: for readers, after an error, and after a crash.
 //! - The data is disposable: what cannot be continued is replaced by a rebase.
 //! - An empty directory stays empty until there is something to load.
 //!
-//! **Absent on purpose**: what to apply and when, which the crate `standby` decides.
+//! **Absent on purpose**: ports and other brokers, which the crate `broker` connects.
 
 mod advance;
 mod commit;
 mod data;
 mod errors;
+pub mod follow;
 mod generation;
 mod growth;
 mod identity;
@@ -24,6 +28,7 @@ mod reads;
 mod rebase;
 mod role;
 mod seal;
+pub mod sites;
 #[cfg(test)]
 mod tests;
 

@@ -191,7 +191,10 @@ fn elections(source: &Source) -> Result<ElectionConfig, ConfigError> {
 }
 
 pub(crate) fn max_feature_level(source: &Source) -> Result<Option<u32>, ConfigError> {
-    let (key, minimum) = ("zeebe.broker.cluster.maxFeatureLevel", FeatureLevel::MINIMUM);
+    let (key, minimum) = (
+        "zeebe.broker.cluster.maxFeatureLevel",
+        FeatureLevel::MINIMUM,
+    );
     let Some(given) = source.given(key)? else {
         return Ok(None);
     };

@@ -40,7 +40,12 @@ pub fn network_name(config: &BrokerConfig) -> String {
 
 /// Creates this broker's partitions, each with the receiver of its inbox, and the router to all
 /// partitions. Other brokers can only be reached after joining the cluster.
-pub fn make_router(config: &BrokerConfig, role: NodeRole, resources: Arc<NodeResources>, nodes: Arc<Peers>) -> (Arc<Router>, Vec<Receiver>) {
+pub fn make_router(
+    config: &BrokerConfig,
+    role: NodeRole,
+    resources: Arc<NodeResources>,
+    nodes: Arc<Peers>,
+) -> (Arc<Router>, Vec<Receiver>) {
     let (own, layout) = (NodeId(config.node_id), config.cluster.layout());
     let ids = Vec::from_iter(layout.partitions_of(own.0).into_iter().map(PartitionId));
     let host = config.advertised_host.clone();
@@ -66,8 +71,12 @@ pub fn make_router(config: &BrokerConfig, role: NodeRole, resources: Arc<NodeRes
 }
 
 /// `None` if they are switched off.
-pub fn open_indexes(config: &BrokerConfig, resources: &NodeResources) -> Result<Option<Arc<Indexes>>, BrokerError> {
-    Indexes::open(config, Arc::clone(&resources.clock)).map_err(BrokerError::system("open the index"))
+pub fn open_indexes(
+    config: &BrokerConfig,
+    resources: &NodeResources,
+) -> Result<Option<Arc<Indexes>>, BrokerError> {
+    Indexes::open(config, Arc::clone(&resources.clock))
+        .map_err(BrokerError::system("open the index"))
 }
 
 /// The bound internal port.

@@ -16,8 +16,7 @@ use skep_partition::{
 };
 use skep_protocol::values::JobBatch;
 use skep_protocol::{
-    CheckpointId, Envelope, Epoch, FeatureLevel, Fence, PartitionId, RequestId, Response,
-    Tenant,
+    CheckpointId, Envelope, Epoch, FeatureLevel, Fence, PartitionId, RequestId, Response, Tenant,
 };
 use skep_state::{FlushTicket, StateError};
 use skep_store::{Compact, WriteBack};

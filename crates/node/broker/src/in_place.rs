@@ -14,7 +14,9 @@ use skep_config::BrokerConfig;
 use skep_data_dir::Incarnation;
 use skep_protocol::{FeatureLevel, NodeId};
 use skep_recovery::identity::Keeper;
-use skep_recovery::in_place::{DataDirectory, Host, InPlace, Participation, Peers, SystemClock, places};
+use skep_recovery::in_place::{
+    DataDirectory, Host, InPlace, Participation, Peers, SystemClock, places,
+};
 
 use crate::VERSION;
 use crate::operations::admin_of;
@@ -23,7 +25,12 @@ use crate::operations::admin_of;
 const ORDER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Lets this broker take part in restores.
-pub fn start(config: &BrokerConfig, router: &Arc<Router>, identity: &Arc<Keeper>, participation: Participation) -> Arc<InPlace> {
+pub fn start(
+    config: &BrokerConfig,
+    router: &Arc<Router>,
+    identity: &Arc<Keeper>,
+    participation: Participation,
+) -> Arc<InPlace> {
     let host = Host {
         id: config.node_id,
 

@@ -42,8 +42,7 @@ use skep_management::{Health, Node};
 use skep_ownership::State;
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
 use skep_protocol::{
-    CheckpointId, CheckpointIntent, Command, Intent, Key, PartitionId, RecordValue,
-    values,
+    CheckpointId, CheckpointIntent, Command, Intent, Key, PartitionId, RecordValue, values,
 };
 use skep_recovery::drill;
 use skep_recovery::in_place::InPlace;
@@ -467,7 +466,8 @@ impl Node for ManagedNode {
         let has_indexes = self
             .router
             .local
-            .role.indexes()
+            .role
+            .indexes()
             .is_some_and(|it| it.are_backed_up());
         let partial = self
             .metrics

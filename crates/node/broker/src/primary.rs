@@ -67,7 +67,9 @@ pub fn open(
     }
     skep_cluster::layout::open(config, &router);
     Ok(Primary {
-        record: Arc::new(RecordService::new(config, data, register, &router, exporters)),
+        record: Arc::new(RecordService::new(
+            config, data, register, &router, exporters,
+        )),
         router,
         receivers,
         transfers,

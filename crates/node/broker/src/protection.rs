@@ -145,7 +145,8 @@ impl ProtectionMonitor {
         let of_primary = self
             .router
             .local
-            .role.standby()
+            .role
+            .standby()
             .map_or(0, |it| it.protection() & check::OPERATORS);
         recorded as u8 | of_primary | self.peers.of_brokers()
     }
@@ -180,12 +181,11 @@ impl ProtectionMonitor {
     }
 
     fn problem(&self) -> Option<String> {
-        self.refusal()
-            .or_else(|| {
-                self.own
-                    .is_secret_optional
-                    .then(|| OPTIONAL_SECRET.to_owned())
-            })
+        self.refusal().or_else(|| {
+            self.own
+                .is_secret_optional
+                .then(|| OPTIONAL_SECRET.to_owned())
+        })
     }
 
     /// Which requests to the management port need a client's credentials.

@@ -490,7 +490,11 @@ async fn open_raft(
     events: Arc<dyn ConsensusEvents>,
 ) -> Result<RaftNode, PartitionError> {
     let group = shared.log.group(GroupId(id.0));
-    let peers: Arc<dyn RaftPeers> = Arc::new(Members { nodes: Arc::clone(&shared.router.nodes), view: Arc::clone(&shared.router.view), transfers: Arc::clone(&shared.transfers) });
+    let peers: Arc<dyn RaftPeers> = Arc::new(Members {
+        nodes: Arc::clone(&shared.router.nodes),
+        view: Arc::clone(&shared.router.view),
+        transfers: Arc::clone(&shared.transfers),
+    });
     let begun = initialized_file::InitializedFile(shared.data.begun(id.0));
     Ok(RaftNode::open(options, group, &begun, events, peers).await?)
 }

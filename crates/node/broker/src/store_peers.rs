@@ -52,7 +52,10 @@ impl Peers for StorePeers {
     fn view(&self) -> ClusterView {
         let Router { nodes, view, .. } = &*self.router;
         let (record, led) = (
-            self.router.local.role.record()
+            self.router
+                .local
+                .role
+                .record()
                 .and_then(|it| it.record())
                 .unwrap_or_default(),
             view.led(),

@@ -63,9 +63,7 @@ pub(crate) fn missing_protection(primary: u8, config: &BrokerConfig) -> Option<S
 }
 
 fn refusal(settings: &str) -> String {
-    format!(
-        "the broker refuses the gateway, which checks less: start the gateway with {settings}"
-    )
+    format!("the broker refuses the gateway, which checks less: start the gateway with {settings}")
 }
 
 /// The checks in a declaration; `None` for any other payload.

@@ -132,8 +132,7 @@ impl Layouts {
         let state = self.0.borrow();
         let mut brokers = state.contacts.range(..GATEWAY_MIN);
         let is_later = |it: &Announcement| it.layout.version > layout.version;
-        brokers.all(|(_, it)| it.told.is_some())
-            && !state.best_heard().is_some_and(is_later)
+        brokers.all(|(_, it)| it.told.is_some()) && !state.best_heard().is_some_and(is_later)
     }
 
     /// Answers an announcement.

@@ -171,8 +171,7 @@ async fn page(
             .iter()
             .filter_map(|item| items::read(&operation.creation, item)),
     );
-    if operation.creation.batch_operation_type() == BatchOperationType::DeleteProcessInstance
-    {
+    if operation.creation.batch_operation_type() == BatchOperationType::DeleteProcessInstance {
         let keys = Vec::from_iter(items.iter().map(|it| it.item_key));
         let mut all = match (dependents(&keys, ask).await, &items[..]) {
             (Err(Unknown::TooMany), [item]) => {
@@ -284,7 +283,8 @@ impl Collecting for OfPartition<'_> {
     fn is_restoring(&self) -> bool {
         let pins = self
             .local
-            .role.indexes()
+            .role
+            .indexes()
             .and_then(|it| it.pins(self.partition));
         pins.and_then(|it| it.shown().index())
             .is_some_and(|it| it.is_restoring())

@@ -13,9 +13,8 @@ use std::time::Duration;
 
 use futures::future::{join, join_all};
 use skep_admin::exporters::{
-    DesiredState, Directive, Directives, ExporterChange, ExporterChanged,
-    ExporterProgress, ExporterReport, ExporterStatus, Gap, Replay, ReplayProgress, ReplayState,
-    combine,
+    DesiredState, Directive, Directives, ExporterChange, ExporterChanged, ExporterProgress,
+    ExporterReport, ExporterStatus, Gap, Replay, ReplayProgress, ReplayState, combine,
 };
 use skep_admin::record::ExportOrigin;
 use skep_admin::{

@@ -1,7 +1,7 @@
 //! The partitions of this node, for its own gateway, its management API and other nodes.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -135,7 +135,8 @@ impl LocalPartitions {
             return Err(BrokerError::PartitionLeaderMismatch { partition });
         }
         let identity_gate = self
-            .role.identity_gate()
+            .role
+            .identity_gate()
             .filter(|_| IdentityGate::concerns(&command));
         if let Some(gate) = identity_gate {
             Box::pin(gate.admit_change(&target)).await?;

@@ -179,7 +179,8 @@ impl Membership {
     fn has_promised(&self) -> bool {
         self.router
             .local
-            .role.identity_gate()
+            .role
+            .identity_gate()
             .is_some_and(|gate| (gate.has_promised)())
     }
 
@@ -221,7 +222,8 @@ impl Membership {
             let raft = partition.raft.get();
             let replica = Replica {
                 lacks_index: local
-                    .role.indexes()
+                    .role
+                    .indexes()
                     .is_some_and(|it| !it.is_open(partition.id)),
                 ..raft.map(Replica::of).unwrap_or_default()
             };

@@ -35,8 +35,8 @@ pub use self::status::tell_status;
 use crate::access_checks::{AccessChecks, declared_in};
 use crate::announcements::Layouts;
 use crate::catch_up::fetch::Leader;
-use crate::catch_up::turns::Turns;
 use crate::catch_up::serve;
+use crate::catch_up::turns::Turns;
 use crate::drain::{participant, wire};
 use crate::local_partitions::LocalPartitions;
 use crate::record::handshake::{self, PeerIdentities};
@@ -378,7 +378,9 @@ impl NodeHandler {
     fn membership(&self) -> Option<Arc<dyn Reporter>> {
         match &self.services {
             Services::Gateway => None,
-            Services::Standby { membership } | Services::Primary { membership, .. } => membership.upgrade(),
+            Services::Standby { membership } | Services::Primary { membership, .. } => {
+                membership.upgrade()
+            }
         }
     }
 

@@ -16,7 +16,8 @@ const HOLD_MAX: Duration = Duration::from_secs(8);
 impl LocalPartitions {
     /// Whether the permit lets commands pass at once.
     pub(crate) fn is_permitted(&self) -> bool {
-        self.role.permit()
+        self.role
+            .permit()
             .is_none_or(|it| it.borrow().commands == Admission::Accept)
     }
 

@@ -54,23 +54,23 @@ pub fn open_register(
     nodes: &Arc<Peers>,
     exporters: &Arc<Exporters>,
 ) -> io::Result<Arc<Register>> {
-        let ownership = standing.ownership().cloned();
-        let own = Identity {
-            node: config.node_id,
-            directory: ownership.as_ref().map(|it| it.directories().0),
-            first_members: config.cluster.layout().brokers.clone(),
-        };
-        let storage = Storage {
-            directory: data.path().to_owned(),
-            ownership,
-        };
-        let stored = storage.load()?;
-        let host = Arc::new(BrokerHost::new(storage, nodes, exporters));
-        let register = Arc::new(Register::new(own, stored, host, process_nonce()));
-        if let Some(record) = register.record() {
-            exporters.set_cluster_id(&record.cluster_id);
-        }
-        Ok(register)
+    let ownership = standing.ownership().cloned();
+    let own = Identity {
+        node: config.node_id,
+        directory: ownership.as_ref().map(|it| it.directories().0),
+        first_members: config.cluster.layout().brokers.clone(),
+    };
+    let storage = Storage {
+        directory: data.path().to_owned(),
+        ownership,
+    };
+    let stored = storage.load()?;
+    let host = Arc::new(BrokerHost::new(storage, nodes, exporters));
+    let register = Arc::new(Register::new(own, stored, host, process_nonce()));
+    if let Some(record) = register.record() {
+        exporters.set_cluster_id(&record.cluster_id);
+    }
+    Ok(register)
 }
 
 impl RecordService {
@@ -167,7 +167,8 @@ impl RecordService {
     }
 
     async fn propose(&self) -> Result<(), skep_record::ChangeError> {
-        let (view, Some(ownership)) = (&self.router.view, self.router.local.role.ownership()) else {
+        let (view, Some(ownership)) = (&self.router.view, self.router.local.role.ownership())
+        else {
             return Ok(());
         };
         let (layout, node) = (self.config.cluster.layout(), self.config.node_id);

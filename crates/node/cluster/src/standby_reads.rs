@@ -9,7 +9,7 @@ use skep_protocol::preview::Preview;
 use skep_protocol::{Command, PartitionId, Rejection, ResponseResult};
 use skep_query::{Answer, Question};
 use skep_recovery::standby::StandbyData;
-use skep_standby::follow::{Data as _, Follower};
+use skep_recovery::standby::follow::{Data as _, Follower};
 use skep_state::StateError;
 use tokio::sync::Semaphore;
 

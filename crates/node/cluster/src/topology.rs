@@ -461,7 +461,10 @@ impl ClusterView {
         if is_news {
             self.change(|known| {
                 if let Some(peer) = known.peers.get_mut(&node) {
-                    known.features.0.extend(status.features.map(|it| (node, it)));
+                    known
+                        .features
+                        .0
+                        .extend(status.features.map(|it| (node, it)));
                     peer.status = Some(status);
                 }
             });

@@ -78,10 +78,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Answers a probe. Returns whether an otherwise empty envelope must be evaluated, because it
     /// shows a loss.
     pub(crate) fn compare_channel(&mut self, envelope: &Envelope) -> Result<bool, ReplicaError> {
-        let Some(other) = envelope
-            .channel
-            .filter(|_| self.is_leading())
-        else {
+        let Some(other) = envelope.channel.filter(|_| self.is_leading()) else {
             return Ok(false);
         };
         if other.is_probe {

@@ -11,7 +11,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::{Duration, Instant};
 
 use skep_engine::{Context, Failure, Input, Tried};
-use skep_protocol::{FeatureLevel, Command, Position};
+use skep_protocol::{Command, FeatureLevel, Position};
 use skep_state::Transaction;
 
 use crate::evaluation::{IS_FATAL, failure_of};

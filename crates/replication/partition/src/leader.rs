@@ -317,9 +317,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
 
     /// Raises the key counter in the log, so that it also holds for the next leader.
     fn skip_keys(&mut self, counter: u64) -> Result<(), ReplicaError> {
-        if counter > keys::given(&self.overlay)?
-            && !self.fences.known.is_on()
-        {
+        if counter > keys::given(&self.overlay)? && !self.fences.known.is_on() {
             self.propose_barrier(Some((keys::ROW, counter.to_le_bytes().to_vec().into())));
         }
         Ok(())

@@ -16,10 +16,7 @@ const PLAIN_CHECK_INTERVAL: Duration = Duration::from_secs(600);
 
 /// Reports a missing or removed key in the store's health, repairs the key ring, and replaces a
 /// derived data key. Never returns.
-pub async fn watch_encryption(
-    store: StoreOfBroker,
-    allow_unencrypted: bool,
-) {
+pub async fn watch_encryption(store: StoreOfBroker, allow_unencrypted: bool) {
     loop {
         let problem = match check(&store, allow_unencrypted).await {
             Ok(problem) => Some(problem),
@@ -66,8 +63,7 @@ async fn check(
     };
     sealed.refresh_keys().await?;
     // The owner may be another cluster.
-    if store.owned.require(Access::Read).await.is_err()
-    {
+    if store.owned.require(Access::Read).await.is_err() {
         return Ok(None);
     }
     match sealed.upgrade_keys().await {

@@ -98,25 +98,25 @@ fn start_with_crashes(layout: &str, decide: impl Fn(&Places)) -> (TempDir, Place
     let before = state(&whole);
     start(&whole).unwrap();
     let after = state(&whole);
-        for changes in 0.. {
-            let (_root, places) = unpack(layout);
-            decide(&places);
-            let has_crashed = crash::after(changes, || start(&places));
-            let (control, found) = (Control::read(&places.data).unwrap(), state(&places));
-            if control.is_changing() {
-                assert!(DataDir::open(&places.data).is_err());
-            } else {
-                assert!(found == before || found == after, "{changes}: {found:?}");
-            }
-            crash::after(1, || start(&places));
-            start(&places).unwrap();
-            assert_eq!(state(&places), after, "after {changes} changes");
-            assert!(barrier::exists(&places.data));
-            if !has_crashed {
-                assert!(changes > 1);
-                break;
-            }
+    for changes in 0.. {
+        let (_root, places) = unpack(layout);
+        decide(&places);
+        let has_crashed = crash::after(changes, || start(&places));
+        let (control, found) = (Control::read(&places.data).unwrap(), state(&places));
+        if control.is_changing() {
+            assert!(DataDir::open(&places.data).is_err());
+        } else {
+            assert!(found == before || found == after, "{changes}: {found:?}");
         }
+        crash::after(1, || start(&places));
+        start(&places).unwrap();
+        assert_eq!(state(&places), after, "after {changes} changes");
+        assert!(barrier::exists(&places.data));
+        if !has_crashed {
+            assert!(changes > 1);
+            break;
+        }
+    }
     (root, whole)
 }
 
@@ -362,7 +362,11 @@ fn convert_with_crashes(unpack: impl Fn() -> (TempDir, Places)) {
         places.recover().unwrap();
         assert_eq!(state(&places), before, "after {changes} changes");
         let files = Command::new("find").arg(&places.data).output().unwrap();
-        assert!(!String::from_utf8(files.stdout).unwrap().contains("owner.json"));
+        assert!(
+            !String::from_utf8(files.stdout)
+                .unwrap()
+                .contains("owner.json")
+        );
         assert!(!migrations::has_separate_files(&places.data));
         assert!(!crash::after(0, || places.recover()), "it happens once");
         if !has_crashed {
@@ -385,7 +389,9 @@ fn directory_of_every_release_survives_its_conversion() {
         convert_with_crashes(|| {
             let root = tempfile::tempdir().unwrap();
             let mut tar = Command::new("tar");
-            tar.arg("-xzf").arg(&archive).args(["--exclude=data/log/*", "data"]);
+            tar.arg("-xzf")
+                .arg(&archive)
+                .args(["--exclude=data/log/*", "data"]);
             assert!(tar.current_dir(&root).status().unwrap().success());
             let data = root.path().join("data");
             (root, Places { data, index: None })

@@ -53,7 +53,10 @@ fn a_restore_moves_everything_into_place_and_writes_its_marker() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("data");
     restore(&path, 7);
-    assert_eq!(entries(&path), ["control.json", "partitions", "restore-marker.json"]);
+    assert_eq!(
+        entries(&path),
+        ["control.json", "partitions", "restore-marker.json"]
+    );
     assert_eq!(
         inspect_data_dir(&path).unwrap(),
         DataDirState::Restored(marker(7))
@@ -74,7 +77,12 @@ fn repeated_restore_changes_nothing_and_another_id_is_refused() {
     assert_eq!(e.exit_code(), 42, "{e}");
     assert_eq!(
         entries(dir.path()),
-        ["control.json", "partitions", "restore-marker.json", "written-by-the-broker"]
+        [
+            "control.json",
+            "partitions",
+            "restore-marker.json",
+            "written-by-the-broker"
+        ]
     );
 }
 
@@ -130,7 +138,10 @@ fn an_interrupted_restore_is_recognised_and_started_over() {
         DataDirState::Interrupted
     );
     restore(dir.path(), 8);
-    assert_eq!(entries(dir.path()), ["control.json", "partitions", "restore-marker.json"]);
+    assert_eq!(
+        entries(dir.path()),
+        ["control.json", "partitions", "restore-marker.json"]
+    );
 }
 
 #[test]
@@ -145,7 +156,12 @@ fn restore_killed_while_writing_its_first_file_is_started_over() {
     restore(dir.path(), 7);
     assert_eq!(
         entries(dir.path()),
-        ["control.json", "lost+found", "partitions", "restore-marker.json"]
+        [
+            "control.json",
+            "lost+found",
+            "partitions",
+            "restore-marker.json"
+        ]
     );
 }
 
@@ -166,7 +182,10 @@ fn of_two_restores_into_one_directory_the_second_is_refused() {
             assert_eq!(e.exit_code(), 46, "{e}");
         }
         first.commit(&marker(7)).unwrap();
-        assert_eq!(entries(&path), ["content", "control.json", "restore-marker.json"]);
+        assert_eq!(
+            entries(&path),
+            ["content", "control.json", "restore-marker.json"]
+        );
         let again = RestoreTarget::begin(&path, BackupId::new(7), "").unwrap();
         assert!(again.is_none());
     }
@@ -239,7 +258,10 @@ fn a_kill_between_marker_and_clean_up_counts_as_success() {
             .unwrap()
             .is_none()
     );
-    assert_eq!(entries(dir.path()), ["control.json", "partitions", "restore-marker.json"]);
+    assert_eq!(
+        entries(dir.path()),
+        ["control.json", "partitions", "restore-marker.json"]
+    );
 }
 
 #[test]
@@ -253,7 +275,10 @@ fn damaged_control_file_is_reported_and_nothing_is_removed() {
             .exit_code(),
         43
     );
-    assert_eq!(entries(dir.path()), ["control.json", "partitions", "restore-marker.json"]);
+    assert_eq!(
+        entries(dir.path()),
+        ["control.json", "partitions", "restore-marker.json"]
+    );
 }
 
 #[test]

@@ -15,7 +15,7 @@ use skep_backup::Cancel;
 use tracing::{info, warn};
 
 use crate::in_place::node::{BackTo, InPlace, Led};
-use crate::in_place::part::{hex};
+use crate::in_place::part::hex;
 
 /// How often the others are asked how far they are.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);

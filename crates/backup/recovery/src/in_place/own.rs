@@ -10,7 +10,7 @@ use skep_data_dir::{Incarnation, Promise, Stage, Switch};
 use tracing::{info, warn};
 
 use crate::in_place::host::Host;
-use crate::in_place::node::{InPlace};
+use crate::in_place::node::InPlace;
 use crate::in_place::part::{Attempt, OwnPart, hex};
 
 /// How often a participant checks whether its restore is still coordinated.

@@ -12,7 +12,6 @@ use skep_config::BrokerConfig;
 use skep_data_dir::{DataDirState, Hold, Places, StandbyRecord, inspect_data_dir};
 use skep_engine::TimeZone;
 use skep_engine::tables::identity;
-use skep_standby::follow::{Data, Verdict};
 use skep_store::StoreOptions;
 use tracing::warn;
 
@@ -20,6 +19,7 @@ use crate::in_place::places;
 use crate::restore::{blocking, is_kept};
 use crate::standby::commit::Stage;
 use crate::standby::errors::disk;
+use crate::standby::follow::{Data, Verdict};
 use crate::standby::generation::{Generation, State};
 use crate::standby::index::IndexFolders;
 use crate::standby::newest_identity::Newest;

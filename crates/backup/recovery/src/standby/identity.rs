@@ -18,13 +18,13 @@ use skep_data_dir::{IdentityFile, KeptIdentity};
 use skep_engine::tables::identity;
 use skep_protocol::preview::Preview;
 use skep_protocol::values::Identity;
-use skep_standby::follow::{Data as _, Follower, Status};
 use skep_state::StateError;
 use skep_system::clock::now_ms;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
 use crate::standby::data::{StandbyData, lock};
+use crate::standby::follow::{Data as _, Follower, Status};
 use crate::standby::identity_tables::Tables;
 use crate::standby::limits::{
     IDENTITY_AGE_MAX, IDENTITY_POLL, IDENTITY_RETRY, IDENTITY_TIMEOUT, STALL_MS,

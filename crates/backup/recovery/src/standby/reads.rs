@@ -10,12 +10,12 @@ use skep_partition::failure_of;
 use skep_protocol::{
     Command, DocumentIntent, FeatureLevel, Intent, Rejection, RequestId, ResponseResult,
 };
-use skep_standby::follow::Verdict;
 use skep_state::{StateError, Transaction};
 use skep_system::clock::process_nonce;
 
 use crate::standby::commit::Head;
 use crate::standby::data::{StandbyData, lock};
+use crate::standby::follow::Verdict;
 use crate::standby::generation::Partition;
 use crate::standby::limits::STACK_BYTES;
 

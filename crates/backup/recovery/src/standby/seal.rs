@@ -121,11 +121,7 @@ impl StandbyData {
     }
 
     /// Gives the layout the partitions of the timeline with this number, durably.
-    fn fit_timeline(
-        &self,
-        (number, count): (u32, u32),
-        spread: u32,
-    ) -> Result<(), RestoreError> {
+    fn fit_timeline(&self, (number, count): (u32, u32), spread: u32) -> Result<(), RestoreError> {
         let present = self.config.partitions_count();
         if present > count {
             let advice = match self.config.cluster.layout().version {

@@ -21,7 +21,6 @@ use skep_engine::TimeZone;
 use skep_engine::tables::checkpoint::Checkpoint;
 use skep_partition::Bookkeeping;
 use skep_protocol::{CheckpointId, FEATURE_LEVEL_KEY, FENCE_KEY, Fence, Position};
-use skep_standby::follow::{Data, Follower, Settings, Verdict};
 use skep_state::{KeyRange, Layer, Read, Store as _, Visit};
 use skep_store::{PartitionStore, StoreOptions};
 use skep_system::clock::SystemClock;
@@ -33,6 +32,7 @@ use crate::in_place::places;
 use crate::restore::journal::{put, write};
 use crate::restore::tests::{Pairs, at};
 use crate::restore::{LayoutSource, RestoreRequest, Restored, WantedPoint, restore};
+use crate::standby::follow::{Data, Follower, Settings, Verdict};
 use archive::{CHECKPOINT, TOO_NEW, back_up_checkpoint, cut, origin, promotion};
 
 struct Site {

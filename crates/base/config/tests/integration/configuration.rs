@@ -503,7 +503,10 @@ fn feature_level_can_be_held_from_level_5_on() {
 fn single_broker_refuses_incomplete_tls_settings() {
     let refused = config("", &[("ZEEBE_BROKER_NETWORK_SECURITY_ENABLED", "true")]);
     let refusal = refused.unwrap_err().to_string();
-    assert!(refusal.contains("zeebe.broker.network.security"), "{refusal}");
+    assert!(
+        refusal.contains("zeebe.broker.network.security"),
+        "{refusal}"
+    );
 }
 
 #[test]

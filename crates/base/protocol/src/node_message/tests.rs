@@ -36,29 +36,29 @@ fn a_status() -> NodeStatus {
         role,
         epoch: Epoch(epoch),
     };
-        NodeStatus {
-            host: "broker-1".to_owned(),
-            port: 26_501,
-            version: "8.6.0".to_owned(),
-            replicas: vec![
-                replica(1, ReplicaRole::Follower, 3),
-                replica(2, ReplicaRole::Leader, 400),
-                replica(3, ReplicaRole::Inactive, 0),
-            ],
-            addresses: vec!["broker-0:26502".to_owned(), "broker-2:26502".to_owned()],
-            exporters: vec![ExporterStatus {
-                partition: PartitionId(2),
-                exporter: "file".to_owned(),
-                next: Index(77),
-                epoch: Epoch(400),
-                sequence: Sequence(9),
-                position: Position(1234),
-            }],
-            checkpoints: Vec::new(),
-            message_partitions: 0,
-            features: None,
-            site: SiteRole::Primary,
-        }
+    NodeStatus {
+        host: "broker-1".to_owned(),
+        port: 26_501,
+        version: "8.6.0".to_owned(),
+        replicas: vec![
+            replica(1, ReplicaRole::Follower, 3),
+            replica(2, ReplicaRole::Leader, 400),
+            replica(3, ReplicaRole::Inactive, 0),
+        ],
+        addresses: vec!["broker-0:26502".to_owned(), "broker-2:26502".to_owned()],
+        exporters: vec![ExporterStatus {
+            partition: PartitionId(2),
+            exporter: "file".to_owned(),
+            next: Index(77),
+            epoch: Epoch(400),
+            sequence: Sequence(9),
+            position: Position(1234),
+        }],
+        checkpoints: Vec::new(),
+        message_partitions: 0,
+        features: None,
+        site: SiteRole::Primary,
+    }
 }
 
 /// Those without tagged fields.

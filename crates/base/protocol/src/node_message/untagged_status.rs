@@ -10,42 +10,42 @@ use crate::{DecodeError, Epoch, FeatureLevel, FeatureStatus, Index, Position, Se
 /// The feature levels are encoded as an exporter of this partition, which does not exist.
 const LEVELS_PARTITION: u8 = 0;
 
-    pub(super) fn decode(reader: &mut Reader<'_>) -> Result<NodeStatus, DecodeError> {
-        let host = text(reader, "host")?;
-        let port = u16::try_from(reader.varint("port")?)
-            .map_err(|_| DecodeError::invalid("port", "it exceeds 16 bits"))?;
-        let version = text(reader, "version")?;
-        // A count that is too high fails when the bytes run out.
-        let replicas = (0..reader.varint("replicas")?)
-            .map(|_| ReplicaStatus::decode(reader))
-            .collect::<Result<_, _>>()?;
-        let addresses = (0..reader.varint("addresses")?)
-            .map(|_| text(reader, "address"))
-            .collect::<Result<_, _>>()?;
-        let (features, site, exporters) = decode_levels(reader)?;
-        let exporters = (0..exporters)
-            .map(|_| ExporterStatus::decode(reader))
-            .collect::<Result<_, _>>()?;
-        let message_partitions = match reader.is_empty() {
-            true => 0,
-            false => match partition(reader)?.0 {
-                0 => return Err(DecodeError::invalid("partitions for messages", "none")),
-                count => count,
-            },
-        };
-        Ok(NodeStatus {
-            host,
-            port,
-            version,
-            replicas,
-            addresses,
-            exporters,
-            checkpoints: Vec::new(),
-            message_partitions,
-            features,
-            site,
-        })
-    }
+pub(super) fn decode(reader: &mut Reader<'_>) -> Result<NodeStatus, DecodeError> {
+    let host = text(reader, "host")?;
+    let port = u16::try_from(reader.varint("port")?)
+        .map_err(|_| DecodeError::invalid("port", "it exceeds 16 bits"))?;
+    let version = text(reader, "version")?;
+    // A count that is too high fails when the bytes run out.
+    let replicas = (0..reader.varint("replicas")?)
+        .map(|_| ReplicaStatus::decode(reader))
+        .collect::<Result<_, _>>()?;
+    let addresses = (0..reader.varint("addresses")?)
+        .map(|_| text(reader, "address"))
+        .collect::<Result<_, _>>()?;
+    let (features, site, exporters) = decode_levels(reader)?;
+    let exporters = (0..exporters)
+        .map(|_| ExporterStatus::decode(reader))
+        .collect::<Result<_, _>>()?;
+    let message_partitions = match reader.is_empty() {
+        true => 0,
+        false => match partition(reader)?.0 {
+            0 => return Err(DecodeError::invalid("partitions for messages", "none")),
+            count => count,
+        },
+    };
+    Ok(NodeStatus {
+        host,
+        port,
+        version,
+        replicas,
+        addresses,
+        exporters,
+        checkpoints: Vec::new(),
+        message_partitions,
+        features,
+        site,
+    })
+}
 
 /// Returns the feature levels, the site's role, and the number of exporters that follow.
 fn decode_levels(

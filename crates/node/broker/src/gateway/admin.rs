@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use skep_admin::conditions::{Condition, Kind};
 use skep_admin::GetStandby;
+use skep_admin::conditions::{Condition, Kind};
 use skep_cluster::access_checks::AccessChecks;
 use skep_cluster::router::Router;
 use skep_cluster::topology::ClusterView;

@@ -36,7 +36,10 @@ pub fn open(config: &BrokerConfig, router: &Arc<Router>) -> Result<Arc<Keeper>, 
 }
 
 /// The gate of a broker whose part in restores is this.
-pub fn gate(config: &BrokerConfig, participation: Participation) -> Result<IdentityGate, BrokerError> {
+pub fn gate(
+    config: &BrokerConfig,
+    participation: Participation,
+) -> Result<IdentityGate, BrokerError> {
     let kept = KeptIdentity::read(&config.data.directory).map_err(unreadable)?;
     Ok(IdentityGate {
         restore_id: kept.map(|kept| kept.restore_id),

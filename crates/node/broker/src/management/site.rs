@@ -1,4 +1,4 @@
-//! Connects the protocol between sites (`skep_standby::sites`) to this broker of a primary.
+//! Connects the protocol between sites (`skep_recovery::standby::sites`) to this broker of a primary.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,8 +17,8 @@ use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
 use skep_protocol::{CutId, Fence, NodeId, PartitionId};
 use skep_recovery::in_place::InPlace;
+use skep_recovery::standby::sites::{Primary, SUPERSEDED, Watch, WatchOptions};
 use skep_recovery::standby::{Adoption, adopt};
-use skep_standby::sites::{Primary, SUPERSEDED, Watch, WatchOptions};
 use skep_system::clock::SystemClock;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};

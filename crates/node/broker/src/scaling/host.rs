@@ -106,7 +106,8 @@ impl scaling::Host for Host {
             self.blocking(move |parts| {
                 let local = &parts.router.local;
                 let index = local
-                    .role.indexes()
+                    .role
+                    .indexes()
                     .and_then(|it| it.join_obstacle(partition));
                 let exporters = parts.exporters.join_obstacle(partition);
                 index

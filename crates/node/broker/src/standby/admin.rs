@@ -107,7 +107,7 @@ impl Standby {
         let fork = self
             .follower
             .recorded()
-            .and_then(|it| skep_standby::follow::open_fork(&it.history));
+            .and_then(|it| skep_recovery::standby::follow::open_fork(&it.history));
         let mut report = self.site.promote(request).await?;
         let notes = [
             (keeps, KEPT),

@@ -5,7 +5,7 @@ use std::fmt;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, NoLabelSet};
 use prometheus_client::metrics::MetricType;
-use skep_standby::follow::Status;
+use skep_recovery::standby::follow::Status;
 use skep_system::clock::now_ms;
 
 use super::node::Standby;

@@ -15,8 +15,8 @@ use skep_management::Health;
 use skep_protocol::quorum;
 use skep_recovery::identity::Keeper;
 use skep_recovery::standby::StandbyData;
-use skep_standby::follow::{Data as _, Follower};
-use skep_standby::sites::Site;
+use skep_recovery::standby::follow::{Data as _, Follower};
+use skep_recovery::standby::sites::Site;
 use tokio::time::timeout;
 use tracing::{error, info};
 
@@ -192,7 +192,7 @@ impl Standby {
         problems.extend(
             recorded
                 .as_ref()
-                .and_then(|it| skep_standby::follow::open_fork(&it.history)),
+                .and_then(|it| skep_recovery::standby::follow::open_fork(&it.history)),
         );
         problems.extend(recorded.and_then(|it| self.site.lease_problem(&it.history)));
         problems.extend(self.router.view.problems());

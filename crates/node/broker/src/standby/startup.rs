@@ -20,8 +20,8 @@ use skep_partition::admission::NodeResources;
 use skep_protocol::NodeId;
 use skep_protocol::node_message::SiteRole;
 use skep_recovery::standby::StandbyData;
-use skep_standby::follow::{Follower, Settings};
-use skep_standby::sites::{Peers, Site, SiteOptions};
+use skep_recovery::standby::follow::{Follower, Settings};
+use skep_recovery::standby::sites::{Peers, Site, SiteOptions};
 use skep_system::clock::{SystemClock, now_ms};
 
 use super::checks::{StandbyError, check_store, first_look};
@@ -40,7 +40,10 @@ struct Followed {
 }
 
 impl Followed {
-    async fn open(config: &BrokerConfig, keeper: &KeeperSettings) -> Result<Followed, StandbyError> {
+    async fn open(
+        config: &BrokerConfig,
+        keeper: &KeeperSettings,
+    ) -> Result<Followed, StandbyError> {
         let backup = &config.backup;
         let store = backup
             .store
@@ -64,7 +67,12 @@ impl Followed {
         };
         let follower = Follower::new(store.clone(), data.clone(), Arc::new(SystemClock), settings);
         first_look(async { Ok(follower.open().await?) }, has_data).await?;
-        Ok(Followed { writable, store, data, follower })
+        Ok(Followed {
+            writable,
+            store,
+            data,
+            follower,
+        })
     }
 }
 
@@ -75,7 +83,12 @@ impl Standby {
         keeper: &KeeperSettings,
         time_limit: Duration,
     ) -> Result<Arc<Standby>, BrokerError> {
-        let Followed { writable, store, data, follower } = Followed::open(config, keeper).await?;
+        let Followed {
+            writable,
+            store,
+            data,
+            follower,
+        } = Followed::open(config, keeper).await?;
         let options = SiteOptions {
             cluster: line(&config.cluster_name),
             place: place(&config.data.directory),
@@ -139,10 +152,7 @@ impl Peers for StandbyPeers {
             let stopping = || RequestError::Unavailable("The broker is stopping".to_owned());
             let admin: Arc<dyn Admin> = match NodeId(broker) {
                 other if other != self.router.own => admin_of(&self.router, other, self.time_limit),
-                _ => self
-                    .own
-                    .upgrade()
-                    .ok_or_else(stopping)?,
+                _ => self.own.upgrade().ok_or_else(stopping)?,
             };
             admin.call(StandbyStep { step }).await
         })

@@ -105,11 +105,11 @@ pub async fn idle_cut(router: &Router, layout: &Layout) -> Option<CutId> {
 
 /// Tells the other brokers this one's fence, and adopts theirs.
 pub(crate) async fn exchange_fence(router: &Router) {
-        let request = Request {
-            fence: Some(router.local.fence.get()),
-            ..Request::default()
-        };
-        ask_others(router, &request).await;
+    let request = Request {
+        fence: Some(router.local.fence.get()),
+        ..Request::default()
+    };
+    ask_others(router, &request).await;
 }
 
 /// The answer of each connected broker, if it comes in time.

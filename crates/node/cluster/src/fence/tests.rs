@@ -34,7 +34,11 @@ fn broker() -> (LocalPartitions, Receiver) {
     let (inbox, receiver) = inbox(FlowControl::default());
     let partitions = Partitions::new(Arc::new(view), vec![Partition::new(ID, inbox)]);
     (
-        LocalPartitions::new(crate::role::NodeRole::Gateway, partitions, FlowControl::default()),
+        LocalPartitions::new(
+            crate::role::NodeRole::Gateway,
+            partitions,
+            FlowControl::default(),
+        ),
         receiver,
     )
 }

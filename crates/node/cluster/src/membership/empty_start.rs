@@ -59,7 +59,9 @@ async fn inspect(owned: &OwnedStore) -> Result<Finding, BackupError> {
 impl Membership {
     pub(super) fn empty_start(&self) -> EmptyStart {
         self.router
-            .local.role.ownership()
+            .local
+            .role
+            .ownership()
             .map_or(EmptyStart::Unchecked, |it| it.empty_start())
     }
 
@@ -135,7 +137,9 @@ impl Membership {
             && self.host.store().is_some()
             && self
                 .router
-                .local.role.ownership()
+                .local
+                .role
+                .ownership()
                 .is_some_and(|it| it.empty_start() == EmptyStart::Unchecked && it.led().is_empty())
     }
 

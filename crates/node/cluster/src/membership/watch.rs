@@ -112,7 +112,12 @@ impl Membership {
     /// Whether this broker has been removed, and must restart as a spare one. Data that it still has
     /// may be the only copy of work that a forced removal has lost, so it is set aside.
     fn retire(&self, was_member: bool) -> Result<bool, RestoreError> {
-        let ownership = self.router.local.role.ownership().filter(|_| !self.is_member());
+        let ownership = self
+            .router
+            .local
+            .role
+            .ownership()
+            .filter(|_| !self.is_member());
         let has_data = ownership.is_some_and(|it| it.has_replicas());
         if has_data {
             warn!("this broker was removed from its cluster, and sets its data aside");
@@ -138,8 +143,13 @@ impl Membership {
             .values()
             .any(|it| *it == [self.config.node_id]);
         // The contact points of a cluster that began with this broker may name no other.
-        let is_empty =
-            self.marker.is_none() && self.router.local.role.ownership().is_some_and(|it| it.led().is_empty());
+        let is_empty = self.marker.is_none()
+            && self
+                .router
+                .local
+                .role
+                .ownership()
+                .is_some_and(|it| it.led().is_empty());
         // However slow they are, they may have its data.
         let would_found = is_empty && layout.size() == 1;
         let is_unchecked = self.empty_start() == EmptyStart::Unchecked

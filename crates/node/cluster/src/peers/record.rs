@@ -39,7 +39,12 @@ impl NodeHandler {
         from: NodeId,
         payload: Bytes,
     ) -> BoxFuture<'static, Result<Bytes, String>> {
-        let register = self.local.role.record().cloned().filter(|_| from < GATEWAY_MIN);
+        let register = self
+            .local
+            .role
+            .record()
+            .cloned()
+            .filter(|_| from < GATEWAY_MIN);
         Box::pin(async move {
             let register = register.ok_or("only brokers of a primary replicate the record")?;
             wire::answer(&register, &payload)

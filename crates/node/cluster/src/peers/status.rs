@@ -41,20 +41,20 @@ pub async fn tell_status(
     }
 }
 
-    /// Records which partitions have a leader: a broker without any data of such a partition is
-    /// informed of it.
-    async fn note_led(local: &LocalPartitions, view: &ClusterView) {
-        let Some(ownership) = local.role.ownership() else {
-            return;
-        };
-        let known = ownership.led();
-        let led = view.led().into_iter().filter(|id| !known.contains(id));
-        let led: Vec<u32> = led.collect();
-        if !led.is_empty() {
-            let ownership = Arc::clone(ownership);
-            let noted = tokio::task::spawn_blocking(move || ownership.note_led(led));
-            if let Err(error) = noted.await {
-                warn!(%error, "the partitions that have a leader could not be recorded");
-            }
+/// Records which partitions have a leader: a broker without any data of such a partition is
+/// informed of it.
+async fn note_led(local: &LocalPartitions, view: &ClusterView) {
+    let Some(ownership) = local.role.ownership() else {
+        return;
+    };
+    let known = ownership.led();
+    let led = view.led().into_iter().filter(|id| !known.contains(id));
+    let led: Vec<u32> = led.collect();
+    if !led.is_empty() {
+        let ownership = Arc::clone(ownership);
+        let noted = tokio::task::spawn_blocking(move || ownership.note_led(led));
+        if let Err(error) = noted.await {
+            warn!(%error, "the partitions that have a leader could not be recorded");
         }
     }
+}

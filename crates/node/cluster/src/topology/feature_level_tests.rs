@@ -85,10 +85,7 @@ fn committed_level_spreads_and_excludes_older_brokers() {
         (view.feature_level(), view.target_feature_level()),
         (NEW, NEW)
     );
-    assert!(
-        view.incompatibility(NodeId(2), &released(5, 5))
-            .is_some()
-    );
+    assert!(view.incompatibility(NodeId(2), &released(5, 5)).is_some());
     let gateway = ClusterView::of_gateway(GATEWAY_MIN);
     join(&gateway, 0, status(&view));
     gateway.disconnected(NodeId(0));

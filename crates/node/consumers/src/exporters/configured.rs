@@ -67,7 +67,10 @@ impl Configured {
                     Sink::Search(Box::new(sink), search.flush_interval)
                 }
                 ExporterKind::Traces(traces) => {
-                    let origin = skep_traces::Origin { cluster: &config.cluster_name, node_id: config.node_id };
+                    let origin = skep_traces::Origin {
+                        cluster: &config.cluster_name,
+                        node_id: config.node_id,
+                    };
                     let sink = TraceSink::start(traces, origin);
                     Sink::Traces(sink.map_err(|error| refused(error.to_string()))?)
                 }
@@ -80,7 +83,11 @@ impl Configured {
                 ExporterKind::Postgres(_) => Sink::Rows,
             };
             let hidden_variables = exporter.hidden_variables.clone();
-            Ok(Configured { id, sink, hidden_variables })
+            Ok(Configured {
+                id,
+                sink,
+                hidden_variables,
+            })
         });
         each.collect()
     }

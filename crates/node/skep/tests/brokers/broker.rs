@@ -384,9 +384,15 @@ fn tls_client_gets_a_plaintext_answer_from_the_plaintext_port() {
 fn single_broker_does_not_start_without_its_internal_port() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap();
-    let (mut place, variable) = (Place::without_store(1), "ZEEBE_BROKER_NETWORK_INTERNALAPI_PORT");
+    let (mut place, variable) = (
+        Place::without_store(1),
+        "ZEEBE_BROKER_NETWORK_INTERNALAPI_PORT",
+    );
     place.set(variable, &address.port().to_string());
-    place.set("ZEEBE_BROKER_CLUSTER_INITIALCONTACTPOINTS", &address.to_string());
+    place.set(
+        "ZEEBE_BROKER_CLUSTER_INITIALCONTACTPOINTS",
+        &address.to_string(),
+    );
     let (_, text) = place.fails(&["broker"]);
     assert!(text.contains(variable), "{text}");
 }

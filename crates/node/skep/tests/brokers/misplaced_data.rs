@@ -182,7 +182,10 @@ fn one_broker_with_data_does_not_become_three_without() {
 fn a_broker_alone_ends_where_its_data_is_of_other_numbers() {
     for (release, told) in [
         ("d2d9676e", ["partitionsCount 2"; 2]),
-        ("fd00b61", ["has partitions 1, 2", "partitions/3.begins-empty"]),
+        (
+            "fd00b61",
+            ["has partitions 1, 2", "partitions/3.begins-empty"],
+        ),
     ] {
         let archive = format!("testdata/previous/{release}.tar.gz");
         let mut place = crate::previous::place_of(&crate::common::repository().join(archive));

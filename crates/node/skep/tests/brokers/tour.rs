@@ -124,7 +124,10 @@ fn run_names_data_in_its_former_folders() {
     std::fs::create_dir(root.join("backups")).unwrap();
     let output = place.command("bash").arg("./run").output().unwrap();
     let text = common::text_of(&output);
-    assert!(!output.status.success() && text.contains("./backups"), "{text}");
+    assert!(
+        !output.status.success() && text.contains("./backups"),
+        "{text}"
+    );
     assert!(!root.join("skep-data").exists());
 }
 

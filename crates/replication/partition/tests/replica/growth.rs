@@ -3,8 +3,8 @@
 use skep_engine::tables::{backups, checkpoint, growth};
 use skep_partition::{DryRun, Event, Refusal};
 use skep_protocol::{
-    CheckpointId, CheckpointIntent, Command, EnvelopeBody, Growth, Key, LogEntry,
-    PartitionId, ScaleIntent, values,
+    CheckpointId, CheckpointIntent, Command, EnvelopeBody, Growth, Key, LogEntry, PartitionId,
+    ScaleIntent, values,
 };
 
 use crate::support::Place;

@@ -109,9 +109,10 @@ fn confirmation(state: &State, wanted: &Switches) -> Result<(), ChangeError> {
     if stored.count() < state.majority() {
         return Err(ChangeError::NoQuorum);
     }
-    let silent = state.peers.iter().filter(|(node, peer)| {
-        state.is_member(**node) && peer.summary.is_none()
-    });
+    let silent = state
+        .peers
+        .iter()
+        .filter(|(node, peer)| state.is_member(**node) && peer.summary.is_none());
     let connected = silent
         .map(|(node, _)| *node)
         .chain(state.present().map(|(node, _)| node));

@@ -214,10 +214,7 @@ async fn standalone_gateway_relays_only_broker_requests() {
 
 #[tokio::test]
 async fn health_details_can_be_hidden() {
-    let (node, loggers) = (
-        Arc::new(FakeGateway(None)),
-        Arc::<FakeLoggers>::default(),
-    );
+    let (node, loggers) = (Arc::new(FakeGateway(None)), Arc::<FakeLoggers>::default());
     let api = Api::of_gateway(
         node.clone(),
         node,

@@ -34,33 +34,33 @@ impl Link for Direct {
 
 #[tokio::test]
 async fn remote_brokers_answer_like_the_local_one() {
-        let fake = Arc::new(Fake::default());
-        let admin = remote_admin(Arc::new(Direct(of(&fake))));
-        admin.call(TakeBackup { id: 7 }).await.unwrap();
-        *fake.stored.lock().unwrap() = vec![completed(7), completed(80)];
-        let prefix = "8".to_owned();
-        let requests: [skep_admin::Request; _] = [
-            TakeBackup { id: 7 }.into(),
-            GetBackup {
-                id: BackupId::new(7),
-            }
-            .into(),
-            ListBackups { prefix }.into(),
-            GetBackupState {}.into(),
-            GetBroker {}.into(),
-            GetStoreKey {}.into(),
-        ];
-        for request in requests {
-            let expected = fake.execute(request.clone()).await;
-            assert_eq!(admin.execute(request).await, expected);
+    let fake = Arc::new(Fake::default());
+    let admin = remote_admin(Arc::new(Direct(of(&fake))));
+    admin.call(TakeBackup { id: 7 }).await.unwrap();
+    *fake.stored.lock().unwrap() = vec![completed(7), completed(80)];
+    let prefix = "8".to_owned();
+    let requests: [skep_admin::Request; _] = [
+        TakeBackup { id: 7 }.into(),
+        GetBackup {
+            id: BackupId::new(7),
         }
-        admin
-            .call(DeleteBackup {
-                id: BackupId::new(7),
-            })
-            .await
-            .unwrap();
-        assert_eq!(*fake.stored.lock().unwrap(), [completed(80)]);
+        .into(),
+        ListBackups { prefix }.into(),
+        GetBackupState {}.into(),
+        GetBroker {}.into(),
+        GetStoreKey {}.into(),
+    ];
+    for request in requests {
+        let expected = fake.execute(request.clone()).await;
+        assert_eq!(admin.execute(request).await, expected);
+    }
+    admin
+        .call(DeleteBackup {
+            id: BackupId::new(7),
+        })
+        .await
+        .unwrap();
+    assert_eq!(*fake.stored.lock().unwrap(), [completed(80)]);
 }
 
 #[tokio::test]

@@ -15,8 +15,8 @@ use skep_system::clock::now_ms;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
-use super::observe::{Observation, branch_key};
 use super::OwnedStore;
+use super::observe::{Observation, branch_key};
 use crate::store::peers::RESTORED;
 use crate::store::session::random_name;
 

@@ -47,16 +47,18 @@ impl Planner<'_> {
     /// For a standby, which adds any partitions that its route needs. Others only follow a growth.
     #[must_use]
     pub fn growing(self) -> Self {
-        Planner { grows: true, ..self }
+        Planner {
+            grows: true,
+            ..self
+        }
     }
 
     /// The number of partitions that a standby accepts at the end of a route. One with fewer than
     /// the primary has ever had is misconfigured.
     fn partitions_max(&self, route: &Route) -> u32 {
         let base = &self.backups[&route.base].cluster;
-        let is_scalable = |one: &crate::PartitionSummary| {
-            one.identity.state_version >= FeatureLevel::V4.0
-        };
+        let is_scalable =
+            |one: &crate::PartitionSummary| one.identity.state_version >= FeatureLevel::V4.0;
         let may_have_grown =
             route.partitions > base.partition_count || base.partitions.iter().any(is_scalable);
         match may_have_grown && base.message_partitions() <= self.search.partition_count {

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{Api, PASSWORD, form, secured, text};
-use crate::common::Place;
+use crate::common::{Place, Running};
 use crate::feature_level::await_latest;
 
 /// Creates users who are named after their tenants.
@@ -81,11 +81,13 @@ fn documents_exist_only_for_the_tenants_of_their_uploader() {
 }
 
 #[test]
+#[ignore = "needs an earlier build's program: tools/previous-build"]
 fn documents_from_level_3_require_their_hash() {
     const MAX_LEVEL: &str = "ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL";
     let (mut place, api) = secured(Place::without_store(1));
     place.set(MAX_LEVEL, "3");
-    let broker = place.start();
+    let previous = std::env::var("SKEP_PREVIOUS_PROGRAM").unwrap();
+    let broker = Running::spawn(place.command(&previous).arg("broker"));
     create_users(api);
     assert_eq!(upload(api, "south", "a&tenantId=south", "old").0, 503);
     let hash = text(&upload(api, "south", "a", "old").1["contentHash"]);

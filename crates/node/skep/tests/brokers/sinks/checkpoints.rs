@@ -238,12 +238,9 @@ fn exporters_continue_through_an_upgrade_and_a_rollback() {
     super::export_files(&mut place);
     let previous = std::env::var("SKEP_PREVIOUS_PROGRAM").expect("./test sets it");
     let own = crate::common::SKEP;
-    for (count, (program, level)) in (1..).zip([
-        (&*previous, "3"),
-        (own, "5"),
-        (&previous, "5"),
-        (own, "6"),
-    ]) {
+    for (count, (program, level)) in
+        (1..).zip([(&*previous, "3"), (own, "5"), (&previous, "5"), (own, "6")])
+    {
         place.set("ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL", level);
         let broker = Running::spawn(place.command(program).arg("broker"));
         deploy(&place);

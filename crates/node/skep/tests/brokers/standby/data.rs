@@ -109,7 +109,10 @@ fn restore_refuses_standby_data() {
     start_standby(&b).remove(0).stop();
     let mut command = b.places[0].command(SKEP);
     command.arg("broker").env("ZEEBE_RESTORE", "true");
-    let output = command.env("ZEEBE_RESTORE_FROM_BACKUP_ID", "1").output().unwrap();
+    let output = command
+        .env("ZEEBE_RESTORE_FROM_BACKUP_ID", "1")
+        .output()
+        .unwrap();
     let text = text_of(&output);
     assert!(!output.status.success(), "{text}");
     assert!(text.contains("has the data of a standby"), "{text}");

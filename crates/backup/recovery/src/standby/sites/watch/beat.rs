@@ -8,9 +8,11 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tracing::{info, warn};
 
 use super::{Watch, owns};
-use crate::sites::heartbeat::Heartbeat;
-use crate::sites::limits::{HEARTBEAT_REFUSED_PAUSE, POLL, STORE_TIMEOUT, UNSOLICITED_HEARTBEATS};
-use crate::sites::messages::{Subscription, peek};
+use crate::standby::sites::heartbeat::Heartbeat;
+use crate::standby::sites::limits::{
+    HEARTBEAT_REFUSED_PAUSE, POLL, STORE_TIMEOUT, UNSOLICITED_HEARTBEATS,
+};
+use crate::standby::sites::messages::{Subscription, peek};
 
 struct Beater<'a> {
     watch: &'a Watch,

@@ -11,11 +11,13 @@ use skep_backup::testkit::Bug;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{Response, Site, joined, refused};
-use crate::sites::heartbeat::Heartbeat;
-use crate::sites::limits::{ALIVE_MS, HOLD, POLL_TIMEOUT, PROMOTION_QUIET_MS, STORE_TIMEOUT};
-use crate::sites::local::Planned;
-use crate::sites::quorum::{Quorum, is_at};
-use crate::sites::revisions::{Commit, bounded, random_id};
+use crate::standby::sites::heartbeat::Heartbeat;
+use crate::standby::sites::limits::{
+    ALIVE_MS, HOLD, POLL_TIMEOUT, PROMOTION_QUIET_MS, STORE_TIMEOUT,
+};
+use crate::standby::sites::local::Planned;
+use crate::standby::sites::quorum::{Quorum, is_at};
+use crate::standby::sites::revisions::{Commit, bounded, random_id};
 
 impl Site {
     pub(super) fn wanted(&self, request: &Promote) -> Reply<Wanted> {

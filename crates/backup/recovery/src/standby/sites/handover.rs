@@ -13,12 +13,12 @@ use skep_protocol::Fence;
 use tokio::time::{Instant, timeout_at};
 use tracing::{info, warn};
 
-use crate::sites::cluster::Primary;
-use crate::sites::limits::SWITCHOVER_TIMEOUT_MAX;
-use crate::sites::messages::{
+use crate::standby::sites::cluster::Primary;
+use crate::standby::sites::limits::SWITCHOVER_TIMEOUT_MAX;
+use crate::standby::sites::messages::{
     Confirmation, Drained, Offer, Ready, Refusal, Request, Withdrawal, receive, send,
 };
-use crate::sites::revisions::{Commit, Revisions, active, random_id};
+use crate::standby::sites::revisions::{Commit, Revisions, active, random_id};
 
 /// The handover of a log that can still be committed.
 pub(super) fn open_handover<'a>(history: &'a History, log: &str) -> Option<&'a Handover> {

@@ -64,7 +64,7 @@ pub(super) struct Shared {
     pub(super) status: watch::Sender<Status>,
     pub(super) woken: Notify,
     /// See [`Follower::share_polls`].
-    pub(super) pollers: OnceLock<(Arc<dyn crate::sites::Peers>, Vec<u32>)>,
+    pub(super) pollers: OnceLock<(Arc<dyn crate::standby::sites::Peers>, Vec<u32>)>,
     /// Held while the state changes.
     pub(super) changing: tokio::sync::Mutex<()>,
     control: Mutex<Control>,

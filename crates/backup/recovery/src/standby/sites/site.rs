@@ -20,16 +20,16 @@ use tokio::task::AbortHandle;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
 
-use crate::follow::problems::of_error;
-use crate::sites::cluster::Peers;
-use crate::sites::limits::{
+use crate::standby::follow::problems::of_error;
+use crate::standby::sites::cluster::Peers;
+use crate::standby::sites::limits::{
     ANSWER_WAIT, HEARTBEAT_REFUSED_PAUSE, POLL, POLL_TIMEOUT, STEP_TIMEOUT, STEP_WAIT,
 };
-use crate::sites::local::{Local, Planned};
-use crate::sites::messages::{Subscription, send};
-use crate::sites::quorum::{Quorum, is_at};
-use crate::sites::revisions::{Revisions, bounded, random_id};
-use crate::sites::watch::lease_ms;
+use crate::standby::sites::local::{Local, Planned};
+use crate::standby::sites::messages::{Subscription, send};
+use crate::standby::sites::quorum::{Quorum, is_at};
+use crate::standby::sites::revisions::{Revisions, bounded, random_id};
+use crate::standby::sites::watch::lease_ms;
 
 /// The settings of a standby broker.
 #[derive(Clone, Debug)]
@@ -248,7 +248,9 @@ impl Site {
         let old = planned.point.partition_count;
         let mut notes = Vec::new();
         if new > old {
-            notes.push(format!("The number of partitions grows from {old} to {new}, which cannot be reversed"));
+            notes.push(format!(
+                "The number of partitions grows from {old} to {new}, which cannot be reversed"
+            ));
         }
         if self.options.lease.is_none() && history.current().is_some_and(|one| one.lease_ms > 0) {
             notes.push("Unlike the old primary, this site will run without a lease: zeebe.broker.standby.lease is not set here".to_owned());

@@ -20,13 +20,13 @@ use skep_system::clock::Clock;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
 
-use crate::sites::cluster::{Primary, SUPERSEDED};
-use crate::sites::handover::{hand_over, open_handover};
-use crate::sites::limits::{
+use crate::standby::sites::cluster::{Primary, SUPERSEDED};
+use crate::standby::sites::handover::{hand_over, open_handover};
+use crate::standby::sites::limits::{
     CLOSE_PAUSE, POLL, POLL_TIMEOUT, RELIST_INTERVAL, STORE_TIMEOUT, SWITCHOVER_TIMEOUT_MAX,
 };
-use crate::sites::messages::{Refusal, Request, peek};
-use crate::sites::revisions::{Revisions, active, bounded};
+use crate::standby::sites::messages::{Refusal, Request, peek};
+use crate::standby::sites::revisions::{Revisions, active, bounded};
 
 const ISOLATED: &str = "This copy is fenced, because a standby has replaced its original. Its own work is in no archive, so it keeps its data. To set that aside and become a standby, run 'skep standby rejoin --force'";
 

@@ -14,7 +14,7 @@ use super::limits::{
     HEARTBEAT_GRACE, HEARTBEAT_INTERVAL, IDLE_REFRESH_INTERVAL, IDLE_REVISION_INTERVAL,
     SLOW_POLL_INTERVAL,
 };
-use crate::sites::{Heartbeat, UNSOLICITED_HEARTBEATS};
+use crate::standby::sites::{Heartbeat, UNSOLICITED_HEARTBEATS};
 
 /// The last heartbeat, and when the next one is overdue by this broker's clock.
 #[derive(Default)]

@@ -9,7 +9,7 @@ use skep_blob::{BlobRef, probe};
 use skep_system::clock::{Clock, process_nonce};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::sites::limits::{AMEND_ATTEMPTS, POLL, STORE_TIMEOUT};
+use crate::standby::sites::limits::{AMEND_ATTEMPTS, POLL, STORE_TIMEOUT};
 
 /// 32 random hexadecimal digits.
 pub(super) fn random_id() -> String {

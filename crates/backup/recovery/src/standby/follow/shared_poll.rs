@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 
 use super::follower::Follower;
 use super::limits::{POLL_INTERVAL, SHARED_POLL_MAX};
-use crate::sites::Peers;
+use crate::standby::sites::Peers;
 
 impl Follower {
     /// Makes it rely on the polls of the first of these brokers that is connected.

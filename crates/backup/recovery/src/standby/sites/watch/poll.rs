@@ -11,7 +11,7 @@ use skep_backup::history::other_part;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::Watch;
-use crate::sites::limits::{
+use crate::standby::sites::limits::{
     IDLE_POLL, IDLE_RELIST_INTERVAL, POLL, POLL_TIMEOUT, RELIST_INTERVAL, RENEWALS_PER_LEASE,
     SLOW_POLL,
 };

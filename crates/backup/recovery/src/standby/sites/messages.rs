@@ -11,8 +11,8 @@ use skep_backup::{BackupError, RetryPolicy, StoreOwner};
 use skep_blob::BlobStore;
 use tokio::time::{sleep, timeout};
 
-use crate::sites::limits::{FAST_POLL, POLL, POLL_TIMEOUT};
-use crate::sites::revisions::bounded;
+use crate::standby::sites::limits::{FAST_POLL, POLL, POLL_TIMEOUT};
+use crate::standby::sites::revisions::bounded;
 
 const FORMAT: Format = Format {
     name: "skep-switchover",

@@ -5,8 +5,8 @@ use skep_admin::standby_steps::{Point, Report};
 use skep_backup::RestoreError;
 use skep_backup::history::{Head, Origin, Timeline, Wanted};
 
-use crate::follow::Follower;
-use crate::sites::limits::HOLD;
+use crate::standby::follow::Follower;
+use crate::standby::sites::limits::HOLD;
 
 /// A restore point to which the follower can move.
 #[derive(Clone, Debug)]

@@ -9,8 +9,8 @@ use skep_admin::standby_steps::{Point, Report, Step};
 use skep_protocol::quorum;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::sites::cluster::Peers;
-use crate::sites::limits::{FAST_POLL, STALL_TIMEOUT, STEP_TIMEOUT};
+use crate::standby::sites::cluster::Peers;
+use crate::standby::sites::limits::{FAST_POLL, STALL_TIMEOUT, STEP_TIMEOUT};
 
 /// Whether a broker has exactly this state. A cut is the same whichever backup led to it.
 pub(super) fn is_at(report: &Report, point: &Point) -> bool {

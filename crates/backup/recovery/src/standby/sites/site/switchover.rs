@@ -13,16 +13,16 @@ use skep_backup::history::{Cause, Head, Wanted};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use super::{Response, Site, joined, refused};
-use crate::follow::problems;
-use crate::sites::limits::{
+use crate::standby::follow::problems;
+use crate::standby::sites::limits::{
     CAUGHT_UP, FAST_POLL, POLL, POLL_TIMEOUT, RELIST_INTERVAL, SWITCHOVER_TIMEOUT,
     SWITCHOVER_TIMEOUT_MAX,
 };
-use crate::sites::messages::{
+use crate::standby::sites::messages::{
     Confirmation, Drained, Offer, Ready, Refusal, Request, Withdrawal, peek, receive, send,
 };
-use crate::sites::quorum::Quorum;
-use crate::sites::revisions::{active, bounded, random_id};
+use crate::standby::sites::quorum::Quorum;
+use crate::standby::sites::revisions::{active, bounded, random_id};
 
 impl Site {
     pub(super) async fn run_switchover(

@@ -9,9 +9,10 @@ use std::time::{Duration, UNIX_EPOCH};
 use skep_backup::history::{Cause, Target, Timeline, Wanted};
 use skep_backup::{BackupId, BackupStatus, RestoreError};
 use skep_blob::testkit::Op;
-use skep_standby::follow::{Cursor, Follower, Phase, Verdict};
-use skep_standby::sites::Heartbeat;
 use world::{Primary, pass, run, simulate};
+
+use crate::standby::follow::{Cursor, Follower, Phase, Verdict};
+use crate::standby::sites::Heartbeat;
 
 const HOUR: Duration = Duration::from_secs(3_600);
 

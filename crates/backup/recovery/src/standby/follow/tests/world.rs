@@ -17,8 +17,9 @@ use skep_protocol::{
     Batch, BatchHeader, CUT_KEY, CheckpointId, Cut, CutId, Epoch, Index, JobIntent, Key, LogEntry,
     OperationReference, Position, Record, RecordType, Sequence, Tenant, WriteOp, values,
 };
-use skep_standby::follow::{Data, Follower, Settings, Verdict};
 use skep_system::clock::Clock;
+
+use crate::standby::follow::{Data, Follower, Settings, Verdict};
 
 /// Runs a test in virtual time.
 pub fn simulate(test: impl Future<Output = ()>) {

@@ -15,6 +15,8 @@ mod poll;
 pub(crate) mod problems;
 mod shared_poll;
 mod status;
+#[cfg(test)]
+mod tests;
 mod verify;
 
 pub use data::{Data, Verdict};

@@ -17,7 +17,9 @@ use skep_system::clock::SystemClock;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use crate::sites::{Local, Peers, Planned, Primary, Site, SiteOptions, Watch, WatchOptions};
+use crate::standby::sites::{
+    Local, Peers, Planned, Primary, Site, SiteOptions, Watch, WatchOptions,
+};
 
 pub const LOG: &str = "first";
 pub const PROMOTE: Promote = Promote {
