@@ -298,6 +298,10 @@ impl Reference {
         self.cuts_made.follow(&evaluated, before, &self.overlay)?;
         self.overlay.begin_batch();
         self.overlay.absorb(cuts::write_of(batch));
+        let level = shadow::level_write(&evaluated);
+        let adopted = self.progress.adopt_level_of(&level);
+        adopted.map_err(|error| Violation::new("state", error.to_string()))?;
+        self.overlay.absorb(level);
         let outcomes = shadow::evaluate(&mut self.engine, &mut self.overlay, &evaluated.inputs)?;
         shadow::compare(
             self.partition,

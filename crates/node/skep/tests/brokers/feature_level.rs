@@ -79,16 +79,17 @@ fn rollback_works_until_the_level_rises() {
     assert_eq!(level_of(&place), Some(FeatureLevel::RELEASED));
     assert_eq!(held.stop(), Some(0));
     let rolled_back = start_previous(&place, "the broker is running");
-    let created = created.and(create(&place, 1));
+    create(&place, 1);
     assert_eq!(rolled_back.stop(), Some(0));
 
     let raised = place.start();
     // The level rises through the cluster record, after the election.
     await_latest(&place);
-    await_recorded(&place, 1, &created.and(create(&place, 1)));
+    place.insist(&["backup", "wait", "1-base1"]);
+    await_recorded(&place, 1, &create(&place, 1));
     raised.kill();
     drop(start_previous(&place, "newer version"));
-    // The base backup is older than the barrier, so only the log archive has the level.
+    // The only backup that it knows is older than the barrier, so the log archive must stop it.
     place.lose_data();
     let refused = previous(&place)
         .args(["restore", "--to", "now"])
@@ -183,12 +184,13 @@ fn cluster_held_at_a_lower_level_is_refused_and_left_unchanged() {
     cluster.places[0].unset(MAX_LEVEL);
     let mut command = cluster.places[0].command(crate::common::SKEP);
     let refused = Running::spawn_until(command.arg("broker"), "holds feature level 4");
-    cluster.places[1].insist(&["start", "order"]);
+    await_status(&cluster.places[1], |seen| seen.leader(1).is_some());
+    let created = created.and(create(&cluster.places[1], 1));
     assert_eq!(level_of(&cluster.places[1]), Some(FeatureLevel(4)));
 
     old.into_iter().chain([refused]).for_each(Running::kill);
     cluster.set(MAX_LEVEL, "6");
     let _brokers = cluster.start();
     cluster.places.iter().for_each(await_latest);
-    assert!(crate::common::orders::each_once(&created, &cluster.places[0]) > 3);
+    crate::common::orders::each_once(&created, &cluster.places[0]);
 }

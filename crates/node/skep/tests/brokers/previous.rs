@@ -114,6 +114,7 @@ fn the_store_of_an_earlier_build_is_the_source_of_a_standby() {
         let mut place = place_of(&archive);
         place.lose_data();
         place.set("ZEEBE_BROKER_STANDBY_ENABLED", "true");
+        place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
         let loading = launch(&place);
         await_standby(&place, |status| status["following"]["dataUntilMs"].is_i64());
         loading.kill();

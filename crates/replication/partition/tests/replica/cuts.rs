@@ -14,8 +14,21 @@ const HOUR: i64 = 3_600_000;
 fn leader() -> Place {
     let mut place = Place::with_cuts(false, &[]);
     place.lead();
-    place.take_sent();
+    answer_probes(&mut place);
     place
+}
+
+/// Confirms the channels of a new leader, which otherwise keeps asking for them.
+fn answer_probes(place: &mut Place) {
+    for (source, probe) in place.take_sent() {
+        let channel = probe.channel.map(|_| Default::default());
+        place.handle(Event::Envelope(Envelope {
+            source,
+            channel,
+            ..probe
+        }));
+    }
+    place.settle();
 }
 
 /// Processes a client's command that concerns no other partition, and leaves nothing to do.
@@ -280,13 +293,14 @@ fn a_cut_that_was_refused_is_made_by_the_next_epoch() {
 fn a_partition_without_cuts_neither_makes_nor_passes_on_any() {
     let mut place = Place::among(3, &[]);
     place.lead();
-    assert_eq!(place.log.len(), 1);
+    answer_probes(&mut place);
+    assert_eq!(place.log.len(), 2, "the epoch and its feature level");
     place.handle(message(1, CutId(place.now)));
     let number = 0;
     let told = EnvelopeBody::Acknowledgement { number };
     place.handle(envelope(CutId(place.now + 1), told));
     pass(&mut place, 10_000);
-    assert_eq!(place.log.len(), 2);
+    assert_eq!(place.log.len(), 3);
     assert!(cuts(&place, 0).is_empty());
     let sent = place.take_sent();
     assert_eq!(sent.len(), 1);

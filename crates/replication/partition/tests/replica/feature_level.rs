@@ -50,6 +50,7 @@ fn lost_barrier_is_proposed_again() {
 fn level_is_stored_replicated_and_never_lowered() {
     let mut place = Place::new(&[]);
     place.lead();
+    place.flush_all();
     place.deploy_task();
     place.flush_all();
     // The node allows no level here, and the leader raises the state all the same.

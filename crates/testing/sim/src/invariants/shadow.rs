@@ -4,7 +4,9 @@
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use skep_engine::{Context, Engine, Input, Outcome};
-use skep_protocol::{Batch, CheckpointId, Intent, PartitionId, WriteOp};
+use skep_protocol::{
+    Batch, CheckpointId, FEATURE_LEVEL_KEY, FeatureLevel, Intent, PartitionId, WriteOp,
+};
 use skep_state::{Layer, Op, Overlay, Transaction};
 
 use crate::reference::Evaluated;
@@ -36,6 +38,18 @@ pub fn evaluate(
         outcomes.push(outcome);
     }
     Ok(outcomes)
+}
+
+/// The write of a barrier that raises the feature level, which no evaluation makes.
+pub fn level_write(evaluated: &Evaluated) -> Layer {
+    let (mut write, batch) = (Layer::default(), &evaluated.batch);
+    let mut keys = batch.writes.iter().map(|(key, _)| key);
+    if let Some(key) = keys.find(|key| key[..] == FEATURE_LEVEL_KEY)
+        && evaluated.inputs.is_empty()
+    {
+        write.write(key.clone(), Op::Put(FeatureLevel::MINIMUM.encode()));
+    }
+    write
 }
 
 /// Compares the results with the leader's proposal, and both with the entry in the log.

@@ -1,11 +1,8 @@
 //! The answers of the scripted node.
 
 use skep_admin::standby::{ChangeOutcome, ChangeReport};
-use skep_admin::{
-    BackupSchedule, BrokerReport, ClockChange, ClusterBroker, ClusterPartition, Request, Response,
-};
+use skep_admin::{BackupSchedule, BrokerReport, ClockChange, Request, Response};
 use skep_backup_service::operations::{self, CheckpointAnswer, LatestCheckpoint};
-use skep_protocol::FeatureLevel;
 
 use super::*;
 
