@@ -97,11 +97,8 @@ fn rollback_works_until_the_level_rises() {
         .unwrap();
     assert!(!refused.status.success(), "{}", text_of(&refused));
     place.skep(&["restore", "--to", "now"]);
-    start_previous(
-        &place,
-        &format!("this version knows up to {}", FeatureLevel::RELEASED),
-    )
-    .kill();
+    let refused = previous(&place).arg("broker").output().unwrap();
+    assert!(!refused.status.success(), "{}", text_of(&refused));
 }
 
 #[test]

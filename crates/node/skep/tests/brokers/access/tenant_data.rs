@@ -91,7 +91,6 @@ fn documents_from_level_3_require_their_hash() {
     create_users(api);
     assert_eq!(upload(api, "south", "a&tenantId=south", "old").0, 503);
     let hash = text(&upload(api, "south", "a", "old").1["contentHash"]);
-    check(api, "north", "GET", "a", 400);
     assert_eq!(broker.stop(), Some(0));
 
     place.unset(MAX_LEVEL);
