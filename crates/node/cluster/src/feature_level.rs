@@ -9,13 +9,17 @@ use std::collections::BTreeMap;
 use skep_protocol::node_message::{NodeStatus, ReplicaRole};
 use skep_protocol::{FeatureLevel, FeatureStatus, NodeId};
 
-/// Why a broker cannot be the peer of any node of this release, if it cannot.
-pub(crate) fn refusal(broker: NodeId, status: &NodeStatus) -> Option<String> {
+/// Why a broker cannot be the peer of a node that knows of this committed level, if it cannot.
+pub(crate) fn refusal(
+    broker: NodeId,
+    status: &NodeStatus,
+    committed: Option<FeatureLevel>,
+) -> Option<String> {
     let minimum = FeatureLevel::MINIMUM;
     // A broker of release 0.3.0 with another broker's directory allows no level, and runs nothing.
     let mut replicas = status.replicas.iter();
     let has_failed = replicas.len() > 0 && replicas.all(|it| it.role == ReplicaRole::Inactive);
-    // `committed` says nothing: it is low until the broker has opened a replica.
+    // Its own committed level says nothing: that is low until it has opened a replica.
     match status.features.filter(|it| it.supported >= minimum) {
         None => Some(format!(
             "broker {broker} runs a release before 0.3.0, from which there is no rolling upgrade. Stop all brokers and upgrade them together, or upgrade to 0.3.0 first"
@@ -23,7 +27,9 @@ pub(crate) fn refusal(broker: NodeId, status: &NodeStatus) -> Option<String> {
         Some(FeatureStatus { allowed, .. }) if allowed < minimum && !has_failed => Some(format!(
             "broker {broker} holds feature level {allowed}, but this release needs level {minimum}. Set zeebe.broker.cluster.maxFeatureLevel={minimum} on all brokers of 0.3.0 and restart them, or stop all brokers and upgrade them together"
         )),
-        Some(_) => None,
+        Some(FeatureStatus { supported, .. }) => committed.filter(|it| *it > supported).map(|level| format!(
+            "the cluster is at feature level {level}, but broker {broker} supports only level {supported}; upgrade that broker"
+        )),
     }
 }
 

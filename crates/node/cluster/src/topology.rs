@@ -230,13 +230,8 @@ impl ClusterView {
     /// Why the sender of a status is too old to be a peer, if it is. A gateway ignores the level of
     /// the cluster, because it may outlive a rollback.
     pub fn incompatibility(&self, node: NodeId, status: &NodeStatus) -> Option<String> {
-        refusal(node, status).or_else(|| {
-            let level = self.known().own_features()?.committed;
-            let supported = status.features?.supported;
-            (level > supported).then(|| format!(
-                "the cluster is at feature level {level}, but broker {node} supports only level {supported}; upgrade that broker"
-            ))
-        })
+        let committed = self.known().own_features().map(|it| it.committed);
+        refusal(node, status, committed)
     }
 
     /// Whether consensus may address a broker. With its vote, this one would raise older data for

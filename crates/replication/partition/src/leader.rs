@@ -307,6 +307,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         self.read_growth()?;
         self.begin_epoch_of_cuts()?;
         self.mark_if_added()?;
+        self.prepare_state(key_counter)
+    }
+
+    /// Proposes the barriers that precede all commands. Serves once the feature level is applied.
+    fn prepare_state(&mut self, key_counter: u64) -> Result<(), ReplicaError> {
         let is_raising = self.raise_feature_level();
         self.skip_keys(key_counter)?;
         if is_raising {

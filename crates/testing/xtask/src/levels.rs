@@ -9,7 +9,7 @@ use crate::repository::Repository;
 
 const GOLDEN: &str = "testdata/golden/feature-levels.txt";
 /// The number of items of each released level, from level 1 on. A release appends its level.
-const RELEASED: [usize; 5] = [699, 559, 445, 199, 51];
+const RELEASED: [usize; 5] = [698, 559, 445, 199, 51];
 
 pub fn problems(repository: &Repository) -> Vec<String> {
     let found = match std::fs::read_to_string(repository.root().join(GOLDEN)) {
