@@ -282,7 +282,7 @@ zeebe:
       # Gives up the history that HISTORY_MISSING reports as damaged or absent in the backup store. Remove it afterwards.
       discardMissingHistory: false
     documents:
-      # Document directory of an earlier release, which is imported once all brokers are upgraded. If not given, documents below the data directory of a single broker.
+      # Document directory of an earlier release, which is imported. If not given, documents below the data directory of a single broker.
       directory:
       # With tenant checks: whether documents that were stored below feature level 4, and so have no tenant, can be read and deleted only with their contentHash.
       requireHashWithoutTenant: true
@@ -345,7 +345,7 @@ zeebe:
       # Largest message taken from and sent to clients, at least 64KB. More than 4MB counts as 4MB, with a warning.
       maxMessageSize: 4MB
     documents:
-      # Document directory of an earlier release, which is imported once all brokers are upgraded.
+      # Document directory of an earlier release, which is imported.
       directory:
       # With tenant checks: whether documents that were stored below feature level 4, and so have no tenant, can be read and deleted only with their contentHash.
       requireHashWithoutTenant: true

@@ -42,13 +42,12 @@
     - {post: agent-instances, body: {<<: *new, history: [*setup, {<<: *question, metrics: {durationMs: 3}}]}}
     - &finish {complete: teach, jobLeaseToken: *token}
 
-- rule: An element without an agent definition can have an agent.
-  differs: Zeebe answers 400 (source only). Requests that released versions accept stay accepted.
+- rule: An element without an agent definition cannot have an agent.
   model: start -> bill
   steps:
     - create: p
     - {activate: bill, withLease: true, as: first}
-    - {post: agent-instances, body: *new, status: 200}
+    - {post: agent-instances, body: *new, status: 400}
 
 - rule: The first items of an agent have neither answers nor token counts.
   model: *tutor
@@ -60,8 +59,7 @@
       body: {<<: *new, history: [*setup, &paid {<<: *question, metrics: {inputTokens: 3}}]}
       status: 400
 
-- rule: An item needs an id, and its iteration may be 0.
-  differs: Zeebe answers 400 to the iteration 0 (source only). Requests that released versions accept stay accepted.
+- rule: An item needs an id, and an iteration of at least 1.
   model: *tutor
   steps:
     - create: p
@@ -70,7 +68,7 @@
     - patch: &agent "agent-instances/$agent_instance:"
       body: {<<: *first, history: [{<<: *question, historyItemId: ""}]}
       status: 400
-    - {patch: *agent, body: {<<: *first, history: [{<<: *question, loopIteration: 0}]}, status: 200}
+    - {patch: *agent, body: {<<: *first, history: [{<<: *question, loopIteration: 0}]}, status: 400}
 
 - rule: Usage sums the tokens of all new items, and counts the answers and their tool calls.
   model: *tutor
@@ -281,8 +279,7 @@
     - *lease
     - {post: agent-instances, body: {<<: *new, elementInstanceKey: $element:p}, status: 400}
 
-- rule: An item that repeats an id within one report is a duplicate.
-  differs: Zeebe answers 400 (source only). Requests that released versions accept stay accepted.
+- rule: A report cannot have one item id twice.
   model: *tutor
   steps:
     - create: p
@@ -290,26 +287,24 @@
     - *begin
     - patch: *agent
       body: {<<: *first, history: [*question, *question]}
-      answer: {createdHistory: [{isDuplicate: false}, {isDuplicate: true}]}
+      status: 400
 
-- rule: A configuration item need not change anything.
-  differs: Zeebe answers 400 (source only). Requests that released versions accept stay accepted.
+- rule: A configuration item must have a setting.
   model: *tutor
   steps:
     - create: p
     - *lease
     - *begin
-    - {patch: *agent, body: {<<: *first, history: [{<<: *question, role: CONFIGURATION}]}, status: 200}
+    - {patch: *agent, body: {<<: *first, history: [{<<: *question, role: CONFIGURATION}]}, status: 400}
 
-- rule: A failed job can report before it is activated again.
-  differs: Zeebe answers 404 (source only). Requests that released versions accept stay accepted.
+- rule: A failed job cannot report before it is activated again.
   model: *tutor
   steps:
     - create: p
     - *lease
     - *begin
     - *retry
-    - {patch: *agent, body: {<<: *first, history: [*paid]}, status: 200}
+    - {patch: *agent, body: {<<: *first, history: [*paid]}, status: 404}
 
 - rule: The history has only committed items by default.
   model: *tutor

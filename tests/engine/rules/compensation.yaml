@@ -467,8 +467,7 @@
         undoHall: job isForCompensation
       status: 400
 
-- rule: A handler with a boundary event is accepted.
-  differs: Zeebe refuses the model. Models that released versions accept stay accepted.
+- rule: A handler with a boundary event is refused.
   steps:
     - deploy: |
         start -> hall
@@ -476,7 +475,7 @@
         undoHall: job isForCompensation
         late: boundary on=undoHall duration=PT1H
         late -> end
-      status: 200
+      status: 400
 
 - rule: Compensation needs a handler, always waits, and cannot start an event sub-process.
   steps:

@@ -252,7 +252,7 @@
     - count: {cold COMPLETED: 0, icy COMPLETED: 1}
 
 - rule: Of two interrupting boundary conditions that are true from the beginning, the first in the document wins.
-  differs: In Zeebe the last wins. Skep keeps to document order; a change would reroute running instances.
+  differs: In Zeebe the last wins. Skep keeps to document order, as Camunda's manual says.
   model: &both |
     start -> pump
     high: boundary on=pump condition==level>5
@@ -270,7 +270,7 @@
     - records: {'!CONDITIONAL_SUBSCRIPTION TRIGGER': [{rejectionType: INVALID_STATE, scopeKey: $element:pump}]}
 
 - rule: Non-interrupting boundary conditions trigger in document order.
-  differs: Zeebe reverses the order. Skep keeps to document order; a change would reroute running instances.
+  differs: Zeebe reverses the order. Skep keeps to document order, as Camunda's manual says.
   model: |
     start -> pump
     high: boundary on=pump condition==level>5 nonInterrupting
@@ -320,8 +320,7 @@
     - complete: pump
     - count: {'>CONDITIONAL_SUBSCRIPTION TRIGGER': 0, INCIDENT *: 0, CONDITIONAL_SUBSCRIPTION DELETED: 3}
 
-- rule: A change triggers catch events in the order in which they began to wait, whatever their scopes.
-  differs: Zeebe triggers those of outer scopes first (source only). A change would reorder running instances.
+- rule: A change triggers the catch events of outer scopes first.
   model: &basins |
     start -> basins
     start -> check -> outer
@@ -334,7 +333,7 @@
     - complete: check
     - {set: p, variables: {level: 6}}
     - records:
-        CONDITIONAL_SUBSCRIPTION TRIGGERED: [{catchEventId: inner}, {catchEventId: inner}, {catchEventId: outer}]
+        CONDITIONAL_SUBSCRIPTION TRIGGERED: [{catchEventId: outer}, {catchEventId: inner}, {catchEventId: inner}]
 
 - rule: A local change in a sub-process triggers only its own catch event.
   model: *basins

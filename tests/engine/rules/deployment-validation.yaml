@@ -210,8 +210,7 @@
         c -> end
       status: 200
 
-- rule: Link catch events in different scopes may have the same name.
-  differs: Zeebe refuses the model. Models that released versions accept stay accepted.
+- rule: Link catch events need different names, even in different scopes.
   steps:
     - deploy: |
         start -> a
@@ -221,7 +220,7 @@
         c: subProcess
           start3
           d: catch link=l
-      status: 200
+      status: 400
 
 - rule: A loop of activities needs an element that waits.
   steps:
@@ -268,19 +267,18 @@
           b
       status: 200
 
-- rule: A loop with a script or a decision is accepted, although nothing in it waits.
-  differs: Zeebe refuses the model. Models that released versions accept stay accepted.
+- rule: A loop with a script or a decision is refused if nothing in it waits.
   steps:
     - deploy: |
         start -> a -> b -> a
         b: task
         a: scriptTask script.expression==1 script.resultVariable=x
-      status: 200
+      status: 400
     - deploy: |
         start -> a -> b -> a
         b: task
         a: businessRuleTask calledDecision.decisionId=d calledDecision.resultVariable=x
-      status: 200
+      status: 400
 
 - rule: Link events do not count as waiting in a loop.
   steps:
@@ -331,15 +329,13 @@
   steps:
     - {deploy: "start -> a\na: user priorityDefinition.priority=' '", status: 400}
 
-- rule: An event without a job may have two task definitions.
-  differs: Zeebe refuses the model. Models that released versions accept stay accepted.
+- rule: An event without a job cannot have two task definitions.
   steps:
-    - {deploy: "start -> a\na: end job=x\n  <zeebe:taskDefinition type='y'/>", status: 200}
+    - {deploy: "start -> a\na: end job=x\n  <zeebe:taskDefinition type='y'/>", status: 400}
 
-- rule: An ad-hoc sub-process may have its settings twice.
-  differs: Zeebe refuses the model. Models that released versions accept stay accepted.
+- rule: An ad-hoc sub-process cannot have its settings twice.
   steps:
-    - {deploy: "start -> a\na: adHocSubProcess adHoc.\n  b\n  <zeebe:adHoc/>", status: 200}
+    - {deploy: "start -> a\na: adHocSubProcess adHoc.\n  b\n  <zeebe:adHoc/>", status: 400}
 
 - rule: A send task that would publish its message without a job is refused.
   differs: Zeebe accepts the model, and raises an incident at the task. Skep shows the fault before an instance runs.
@@ -349,7 +345,7 @@
       answer: ~taskDefinition
 
 - rule: A model may have its children in another order than the XSD demands, and unknown attributes in its diagram.
-  differs: Zeebe refuses the model. Models that released versions accept stay accepted.
+  differs: Zeebe refuses the model. Skep has no XSD validator, and checks the parts that it executes.
   model: |
     <definitions xmlns="http://www.omg.org/spec/BPMN/20100524/MODEL" targetNamespace="urn:rules">
       <process id="p" isExecutable="true"><startEvent id="start"/><documentation>Late.</documentation></process>
@@ -359,11 +355,10 @@
     - create: p
     - count: {p COMPLETED: 1}
 
-- rule: Models that release 0.2.0 cannot read are refused while a rollback to it is possible.
-  settings: {ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL: 4}
+- rule: A form key beside a form id, an empty completion condition and a compensation of the outer scope are accepted.
   steps:
-    - {deploy: "start -> a\na: user formDefinition.formKey=old formDefinition.formId=new", status: 409}
-    - {deploy: "start -> a\na: adHocSubProcess completionCondition=\n  b", status: 409}
+    - deploy: "start -> a\na: user formDefinition.formKey=old formDefinition.formId=new"
+    - deploy: "start -> a\na: adHocSubProcess completionCondition=\n  b"
     - deploy: |
         start -> book
         undo: boundary on=book handler=refund
@@ -372,8 +367,7 @@
           late: start duration=PT1H
           revert: end compensate=book
           late -> revert
-      status: 409
-      answer: ~feature level 5
+      status: 200
 
 - rule: Two boundary events of one activity cannot wait for one message name, even with different keys.
   steps:

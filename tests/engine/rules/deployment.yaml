@@ -139,20 +139,23 @@
     - {deploy: {a.rpa: "{"}, status: 400}
     - count: {PROCESS CREATED: 0, DEPLOYMENT CREATED: 0}
 
-- rule: A deployment may lack what a model binds to it, which is an incident when it is needed.
-  differs: Zeebe refuses the deployment if the id is constant. Models that released versions accept stay accepted.
+- rule: A deployment must have what a model binds to it, unless the id is an expression.
   steps:
     - deploy: "start -> a\na: callActivity calls==name calledElement.bindingType=deployment"
+    - {create: p, variables: {name: fine}}
+    - incidents: [a CALLED_ELEMENT_ERROR]
     - deploy: "start -> a\na: callActivity calls=fine calledElement.bindingType=deployment"
-    - create: p
+      status: 400
+      answer: "~process with id 'fine' in current deployment"
     - deploy: "start -> a\na: user formDefinition.formId=card formDefinition.bindingType=deployment"
-    - create: p
+      status: 400
+      answer: "~form with id 'card' in current deployment"
     - deploy: |
         start -> a
         a: businessRuleTask
           <zeebe:calledDecision decisionId="fee" resultVariable="fee" bindingType="deployment"/>
-    - create: p
-    - incidents: [a CALLED_ELEMENT_ERROR, a FORM_NOT_FOUND, a CALLED_DECISION_ERROR]
+      status: 400
+      answer: "~decision with id 'fee' in current deployment"
 
 - rule: The event of a deployment lists its resources without their content.
   differs: Zeebe's list is empty. Skep's shows which files were sent.
@@ -183,8 +186,7 @@
     - {get: resources/$resource:notes.txt/content/binary, answer: Mind the step.}
     - {get: "resources/$deployment:", status: 404}
 
-- rule: A deployment may lack a resource or form that is linked by deployment, which is an incident of the task.
-  differs: Zeebe refuses the deployment. Models that released versions accept stay accepted.
+- rule: A deployment must have each resource and form that is linked by deployment.
   model: &parts {arm.rpa: &arm '{"id": "lift"}', card.form: &card6 '{"id": "card", "components": []}'}
   steps:
     - deploy:
@@ -192,10 +194,9 @@
         p.bpmn: &links "start -> load\nload: job\n  <zeebe:linkedResources><zeebe:linkedResource resourceId='lift'
           bindingType='deployment' resourceType='RPA' linkName='a'/><zeebe:linkedResource resourceId='card'
           bindingType='deployment' resourceType='form' linkName='b'/></zeebe:linkedResources>"
-    - create: p
-    - deploy: {card.form: *card6, p.bpmn: *links}
-    - create: p
-    - incidents: [load FORM_NOT_FOUND, load RESOURCE_NOT_FOUND]
+      status: 400
+      answer: "~form with id 'card'"
+    - {deploy: {card.form: *card6, p.bpmn: *links}, status: 400, answer: "~resource with id 'lift'"}
     - deploy: {<<: *parts, p.bpmn: *links}
     - create: p
     - jobs: [load]

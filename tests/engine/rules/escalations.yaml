@@ -158,12 +158,11 @@
     - records:
         ESCALATION ESCALATED: {processInstanceKey: $element:night, catchElementId: red, throwElementId: alarm}
 
-- rule: An escalation event completes after the start event of a non-interrupting event sub-process is activated.
-  differs: In Zeebe it completes before. A change would reorder running instances.
+- rule: An escalation event completes before the start event of a non-interrupting event sub-process is activated.
   model: *alarm
   steps:
     - create: p
-    - order: [any ACTIVATING, alarm COMPLETED]
+    - order: [alarm COMPLETED, any ACTIVATING]
 
 - rule: An escalation from an interrupting event sub-process reaches the boundary of the enclosing sub-process.
   model: |

@@ -19,8 +19,7 @@
     - jobs: [bill, bill, freight]
 
 - rule: Of several true conditions, an exclusive gateway takes the flow that is first in the document.
-  differs: Zeebe takes the last (source only), contrary to BPMN and Camunda's manual. Skep keeps to document order; a
-    change would reroute running instances.
+  differs: Zeebe takes the last (source only), contrary to BPMN and Camunda's manual. Skep keeps to document order.
   model: |
     start -> xor
     xor -[= kg > 30]-> freight
@@ -30,7 +29,7 @@
     - jobs: [freight]
 
 - rule: A fork takes its flows in document order, so the last branch writes a shared variable last.
-  differs: Zeebe reverses the order. Skep keeps to document order; a change would reroute running instances.
+  differs: Zeebe reverses the order. Skep keeps to document order, as Camunda's manual says.
   model: |
     start -> and -> road
     and -> rail
@@ -304,7 +303,7 @@
       status: 400
 
 - rule: Of two buffered messages, an event-based gateway takes that of the flow which is first in the document.
-  differs: Zeebe takes the last (source only). Skep keeps to document order; a change would reroute running instances.
+  differs: Zeebe takes the last (source only). Skep keeps to document order, as Camunda's manual says.
   model: *offer
   steps:
     - {publish: accepted, timeToLive: 3600000}

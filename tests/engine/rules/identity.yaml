@@ -229,40 +229,32 @@
     - {create: p, user: rui, status: 403}
     - {deploy: start, user: rui, status: 403}
 
-- rule: The role for connectors needs further grants to start and read instances, and to evaluate expressions.
-  differs: Zeebe's role has these permissions, and READ on CLUSTER_VARIABLE. An upgrade does not widen a role's rights.
+- rule: The role for connectors starts and reads instances, and evaluates expressions.
   settings: *secured6
   model: start -> play
   steps:
     - {post: users, username: sam, password: sam-password}
     - put: roles/connectors/users/sam
-    - create: p
-    - {post: expression/evaluation, expression: =1, user: sam, status: 403}
-    - {create: p, user: sam, status: 403}
-    - {get: process-instances/$element:p, user: sam, status: 403}
-    - {post: authorizations, ownerType: USER, ownerId: sam, resourceType: PROCESS_DEFINITION, resourceId: '*',
-        permissionTypes: [CREATE_PROCESS_INSTANCE, READ_PROCESS_INSTANCE]}
-    - {post: authorizations, ownerType: USER, ownerId: sam, resourceType: EXPRESSION, resourceId: '*',
-        permissionTypes: [EVALUATE]}
     - {post: expression/evaluation, expression: =1, user: sam}
     - {create: p, user: sam}
-    - {get: process-instances/$element:p, user: sam}
+    - {get: process-instances/$element:p, user: sam, status: 200}
+    - {post: cluster-variables/global, name: stage, value: 1}
+    - {get: cluster-variables/global/stage, user: sam, status: 200}
 
-- rule: Changing a default role is forbidden.
-  differs: Zeebe's engine rejects it as INVALID_STATE, which is 409. Clients of released versions keep their status.
+- rule: A default role cannot be changed.
   settings: *secured6
   steps:
-    - {put: roles/admin, name: Boss, status: 403}
-    - {delete: roles/task-worker, status: 403}
+    - {put: roles/admin, name: Boss, status: 409}
+    - {delete: roles/task-worker, status: 409}
 
-- rule: Two mapping rules may have the same claim.
-  differs: Zeebe answers 409. Requests that released versions accept stay accepted.
+- rule: Two mapping rules cannot have the same claim and value.
   settings: *secured6
   steps:
     - {post: mapping-rules, body: {<<: &harp {name: Harp, claimName: plays, claimValue: harp}, mappingRuleId: harp}}
-    - {post: mapping-rules, body: {<<: *harp, mappingRuleId: lyre}, status: 201}
+    - {post: mapping-rules, body: {<<: *harp, mappingRuleId: lyre}, status: 409}
     - {post: mapping-rules, body: {<<: *harp, mappingRuleId: lute, claimValue: lute}}
-    - {put: mapping-rules/lute, body: *harp, status: 200}
+    - {put: mapping-rules/lute, body: *harp, status: 409}
+    - {put: mapping-rules/harp, body: {<<: *harp, name: Lyre}}
 
 - rule: The records of one user have one key.
   settings: *secured6
@@ -543,3 +535,16 @@
   steps:
     - {post: users, username: nia, password: nia-password}
     - {signal: horn, user: nia, status: 403}
+
+- rule: An authorization on a user, group, role or mapping rule needs one that exists.
+  settings: *harbour
+  steps:
+    - {post: users, username: jo, password: jo-password}
+    - post: authorizations
+      body: &onNobody {ownerType: USER, ownerId: jo, resourceType: USER, resourceId: nobody, permissionTypes: [READ]}
+      status: 404
+    - {post: authorizations, body: {<<: *onNobody, resourceType: GROUP}, status: 404}
+    - {post: authorizations, body: {<<: *onNobody, resourceType: ROLE}, status: 404}
+    - {post: authorizations, body: {<<: *onNobody, resourceType: MAPPING_RULE}, status: 404}
+    - {post: authorizations, body: {<<: *onNobody, resourceId: admin}}
+    - {post: authorizations, body: {<<: *onNobody, resourceType: ROLE, resourceId: rpa}}

@@ -339,7 +339,7 @@
     - count: {tip COMPLETED: 3}
 
 - rule: Of buffered messages for two interrupting boundary events, that of the first in the document wins.
-  differs: In Zeebe the last wins (source only). Skep keeps to document order; a change would reroute running instances.
+  differs: In Zeebe the last wins (source only). Skep keeps to document order, as Camunda's manual says.
   model: |
     start -> serve
     paid: boundary on=serve message=paid key='="k"'

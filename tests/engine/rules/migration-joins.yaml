@@ -26,14 +26,13 @@
     - *toJoin
     - order: [PROCESS_INSTANCE SEQUENCE_FLOW_DELETED pick-and2, fetch-and3 TAKEN]
 
-- rule: The flow of a waiting token needs no mapping if it keeps its id.
-  differs: Zeebe answers 400 (source only). Requests that released versions accept stay accepted.
+- rule: The flow of a waiting token needs a mapping, even if it keeps its id.
   model: *join
   steps:
     - create: p
     - complete: pick
     - deploy: {next.bpmn: *join}
-    - {migrate: p, map: {bill: bill, and2: and2}}
+    - {migrate: p, map: {bill: bill, and2: and2}, status: 400, answer: ~is not mapped}
     - complete: bill
     - active: []
 

@@ -54,16 +54,14 @@
     - *toSeal
     - order: [USER_TASK CREATED, USER_TASK ASSIGNING, USER_TASK ASSIGNED, JOB CANCELED, USER_TASK MIGRATED]
 
-- rule: A job-based user task with an incident is converted, which ends the incident.
-  differs: Zeebe answers 409. Requests that released versions accept stay accepted.
+- rule: A job-based user task with an incident is not converted.
   model: *jobBased
   steps:
     - create: p
     - {fail: sign, retries: 0}
     - deploy: *native
-    - {migrate: p, map: {sign: seal}}
-    - incidents: []
-    - count: {USER_TASK CREATED seal: 1}
+    - {migrate: p, map: {sign: seal}, status: 409}
+    - count: {USER_TASK CREATED seal: 0}
 
 - rule: A user task is not converted if the target's assignee cannot be evaluated.
   differs: Zeebe leaves the task unassigned. A rejection shows the fault.
@@ -104,15 +102,12 @@
     - post: user-tasks/$task:sign/completion
     - active: [p, measure, choose]
 
-- rule: A job-based user task that has no job yet is converted when its incident is resolved.
-  differs: Zeebe answers 409. Requests that released versions accept stay accepted.
+- rule: A job-based user task that has no job yet is not converted.
   model: "start -> sign\nsign: userTask formDefinition.formId=none"
   steps:
     - create: p
     - deploy: *managed
-    - {migrate: p, map: {sign: sign}}
-    - resolve: sign
-    - count: {USER_TASK CREATED sign: 1}
+    - {migrate: p, map: {sign: sign}, status: 409}
 
 - rule: Each iteration of a job-based user task is converted.
   model: "start -> sign\nsign: userTask each==[1,2]"

@@ -76,13 +76,13 @@
     - *delete
     - count: {PROCESS DRAINING: 1, PROCESS DELETING: 0}
 
-- rule: A creation does not find a draining version by its number.
-  differs: Zeebe answers 409. Clients of released versions keep their status.
+- rule: A creation refuses a draining version by its number.
   model: *print
   steps:
     - create: p
     - *delete
-    - {create: p, processDefinitionVersion: 1, status: 404}
+    - {create: p, processDefinitionVersion: 1, status: 409}
+    - {create: p, processDefinitionVersion: 2, status: 404}
 
 - rule: Migrating to a draining version is a conflict.
   model: *print

@@ -91,7 +91,7 @@ test("a gateway in a loop does not attribute flows or values to the wrong pass",
   await deployModel(
     id,
     '<exclusiveGateway id="fork" default="fork_end"/><endEvent id="end"/>',
-    '<scriptTask id="add"><extensionElements><zeebe:script expression="=x + 1" resultVariable="x"/></extensionElements></scriptTask>',
+    '<intermediateCatchEvent id="add"><extensionElements><zeebe:ioMapping><zeebe:output source="=x + 1" target="x"/></zeebe:ioMapping></extensionElements><conditionalEventDefinition><condition>=true</condition></conditionalEventDefinition></intermediateCatchEvent>',
     '<sequenceFlow id="again" sourceRef="fork" targetRef="add"><conditionExpression>=2 > x</conditionExpression></sequenceFlow>',
     chain("start", "fork", "end"),
     chain("add", "fork"),

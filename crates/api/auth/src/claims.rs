@@ -6,14 +6,14 @@ use skep_protocol::ActorKind;
 
 use crate::limits::NAME_BYTES_MAX;
 
-/// Where the audit log looks for a name if no rights depend on it.
+/// The claims by which a warning names a caller.
 const USUAL_NAMES: [&str; 4] = ["preferred_username", "client_id", "azp", "sub"];
 
 /// The claims that describe a caller, each by its name or as a JSONPath.
 #[derive(Debug, Clone, Default)]
 pub struct ClaimMapping {
-    /// `None` takes every caller for a client and requires no name, as the first release did.
-    pub names: Option<NameClaims>,
+    /// The claims that name it.
+    pub names: NameClaims,
     /// The list of its groups; `None` if the cluster manages them.
     pub groups: Option<String>,
     /// Claims with values, of which a token needs one unless there are none.
@@ -31,6 +31,16 @@ pub struct NameClaims {
     pub prefers_username: bool,
 }
 
+impl Default for NameClaims {
+    fn default() -> NameClaims {
+        NameClaims {
+            username: "sub".to_owned(),
+            client_id: None,
+            prefers_username: false,
+        }
+    }
+}
+
 impl ClaimMapping {
     /// The caller, or for the log why there is none.
     pub(crate) fn principal(&self, claims: Value) -> Result<Principal, String> {
@@ -46,13 +56,7 @@ impl ClaimMapping {
                 all.join(", ")
             ));
         }
-        let (kind, id) = match &self.names {
-            Some(names) => names.caller(&claims)?,
-            None => {
-                let name = USUAL_NAMES.iter().find_map(|name| claims[name].as_str());
-                (ActorKind::Client, name.unwrap_or_default())
-            }
-        };
+        let (kind, id) = self.names.caller(&claims)?;
         let token_groups = self.groups.as_ref().map(|name| groups(&claims, name));
         Ok(Principal {
             kind,
@@ -176,13 +180,13 @@ mod tests {
     #[test]
     fn required_claims_admit_and_groups_come_from_the_token() {
         let mapping = ClaimMapping {
-            names: None,
+            names: NameClaims::default(),
             groups: Some("teams".to_owned()),
             required: [("roles", "user"), ("azp", "app")]
                 .map(|(a, b)| (a.into(), b.into()))
                 .into(),
         };
-        for (claims, groups) in [
+        for (mut claims, groups) in [
             (
                 json!({"roles": ["x", "user"], "teams": ["a", "b"]}),
                 Some("a b"),
@@ -192,6 +196,7 @@ mod tests {
             (json!({"azp": "app", "teams": [1]}), None),
             (json!({"roles": ["users"], "azp": "user"}), None),
         ] {
+            claims["sub"] = json!("ada");
             let found = mapping.principal(claims.clone()).ok();
             let found = found.map(|it| it.token_groups.unwrap().join(" "));
             assert_eq!(found.as_deref(), groups, "{claims}");

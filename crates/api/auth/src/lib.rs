@@ -100,6 +100,11 @@ pub enum Denied {
     /// The token's format, signature or key is invalid.
     #[error("The token is not valid: it is malformed, or not signed by the identity provider")]
     Token,
+    /// The token's key is too short.
+    #[error(
+        "Tokens that are signed with an RSA key of fewer than 2,048 bits are refused; replace that signing key at the identity provider"
+    )]
+    WeakKey,
     /// The token has expired or is not valid yet.
     #[error("The token has expired or is not valid yet; request a new one")]
     Time,

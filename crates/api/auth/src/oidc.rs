@@ -19,6 +19,7 @@ use crate::client::ClientOptions;
 use crate::keys::{KeySource, Keys};
 use crate::limits::{CACHED_FAILURES_MAX, CACHED_TOKENS_MAX};
 use crate::session::now;
+use crate::signatures::is_weak;
 use crate::verified::{Validity, Verified};
 use crate::{AuthError, Denied};
 
@@ -199,6 +200,14 @@ impl Provider {
             let Ok(key) = DecodingKey::from_jwk(&key) else {
                 continue;
             };
+            if is_weak(&key) {
+                self.warn_once(&Denied::WeakKey.to_string());
+                // A token that names no key may be signed with any other.
+                if header.kid.is_some() {
+                    denied = denied.max(Denied::WeakKey);
+                }
+                continue;
+            }
             match decode::<C>(token, &key, &validation) {
                 Ok(decoded) => return Ok(decoded.claims),
                 Err(error) => denied = denied.max(reason(error.kind())),

@@ -54,7 +54,7 @@ impl Session {
         }
     }
 
-    /// Compresses only a large session, so that gateways of the previous release open the others.
+    /// Compresses a session only if it would be too large for a cookie.
     pub fn seal(&self, sealer: &Sealer) -> String {
         let plain = serde_json::to_vec(self).expect("texts and a number can be written");
         let sealed = sealer.seal(PURPOSE, &plain);

@@ -60,12 +60,16 @@ impl Verifier<Vec<u8>> for PublicKey {
     }
 }
 
+/// Whether this is an RSA key of fewer than 2,048 bits, which RFC 7518 forbids.
+pub(crate) fn is_weak(key: &DecodingKey) -> bool {
+    matches!(key.kind(), DecodingKeyKind::RsaModulusExponent { n, .. } if unpadded(n).len() < 2048 / 8)
+}
+
 fn rsa(algorithm: Algorithm) -> Result<&'static RsaParameters, Error> {
     Ok(match algorithm {
-        // Earlier releases accept a provider's key of 1,024 bits.
-        Algorithm::RS256 => &signature::RSA_PKCS1_1024_8192_SHA256_FOR_LEGACY_USE_ONLY,
-        Algorithm::RS512 => &signature::RSA_PKCS1_1024_8192_SHA512_FOR_LEGACY_USE_ONLY,
+        Algorithm::RS256 => &signature::RSA_PKCS1_2048_8192_SHA256,
         Algorithm::RS384 => &signature::RSA_PKCS1_2048_8192_SHA384,
+        Algorithm::RS512 => &signature::RSA_PKCS1_2048_8192_SHA512,
         Algorithm::PS256 => &signature::RSA_PSS_2048_8192_SHA256,
         Algorithm::PS384 => &signature::RSA_PSS_2048_8192_SHA384,
         Algorithm::PS512 => &signature::RSA_PSS_2048_8192_SHA512,
@@ -113,13 +117,23 @@ mod tests {
         let vectors = vectors();
         assert_eq!(vectors.len(), 11);
         for (algorithm, key, signature) in &vectors {
+            let is_weak = is_weak(&DecodingKey::from_jwk(key).unwrap());
+            assert_eq!(
+                is_weak,
+                *key == vectors[2].1,
+                "the third key has 1,024 bits"
+            );
             assert!(!is_valid(signature, "massage", key, *algorithm));
             assert!(!is_valid(signature, "message", key, Algorithm::HS256));
             for (other_algorithm, other_key, _) in &vectors {
                 let valid = is_valid(signature, "message", other_key, *algorithm);
-                assert_eq!(valid, other_key == key, "{algorithm:?}");
+                assert_eq!(valid, other_key == key && !is_weak, "{algorithm:?}");
                 let valid = is_valid(signature, "message", key, *other_algorithm);
-                assert_eq!(valid, other_algorithm == algorithm, "{algorithm:?}");
+                assert_eq!(
+                    valid,
+                    other_algorithm == algorithm && !is_weak,
+                    "{algorithm:?}"
+                );
             }
         }
     }

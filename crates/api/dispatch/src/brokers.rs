@@ -21,11 +21,6 @@ pub trait Brokers: Send + Sync + 'static {
     /// [`crate::feature_gate`] decides.
     fn feature_level(&self) -> FeatureLevel;
 
-    /// The highest level that all brokers support, even if the cluster is held at a lower one.
-    fn supported_level(&self) -> FeatureLevel {
-        self.feature_level()
-    }
-
     /// Sends a command to the leader of a partition and waits for its answer: the resulting event,
     /// or the rejection.
     ///
@@ -38,7 +33,7 @@ pub trait Brokers: Send + Sync + 'static {
     ) -> BoxFuture<'a, Result<ResponseResult, BrokerError>>;
 
     /// Asks the leader of a partition what a command would do: the result, or its rejection. No
-    /// broker executes it, not even one of an earlier release.
+    /// broker executes it.
     fn dry_run<'a>(
         &'a self,
         partition: PartitionId,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use skep_protocol::values::{ActivatedJob, Job};
-use skep_protocol::{Command, Feature, FeatureLevel, JobIntent, Key};
+use skep_protocol::{Command, JobIntent, Key};
 
 /// A job that has to be returned to its partition.
 #[derive(Debug, Clone)]
@@ -25,14 +25,14 @@ impl Undelivered {
 
     /// The command that returns the job with unchanged retries, to be activatable after `pause`.
     /// Unlike YIELD, it is accepted under backpressure.
-    pub fn into_command(self, reason: &str, pause: Duration, level: FeatureLevel) -> Command {
+    pub fn into_command(self, reason: &str, pause: Duration) -> Command {
         let job = Job {
             retries: self.retries,
             lease_token: self.lease_token,
             error_message: reason.to_owned(),
             retry_back_off: pause.as_millis() as i64,
             // No worker has failed, so the back-off policy of its type does not apply.
-            is_undelivered: level.supports(Feature::WaitManagement),
+            is_undelivered: true,
             deadline: -1,
             recurring_time: -1,
             ..Job::default()
@@ -59,19 +59,13 @@ mod tests {
 
     #[test]
     fn returned_job_keeps_its_retries_and_skips_the_policy() {
-        for (level, is_marked) in [(FeatureLevel::V3, false), (FeatureLevel::V4, true)] {
-            let command = Undelivered::new(7, 3, "lease".to_owned()).into_command(
-                "lost",
-                Duration::ZERO,
-                level,
-            );
-            let RecordValue::Job(job) = command.value else {
-                panic!("it is no job");
-            };
-            assert_eq!(
-                (job.retries, &*job.lease_token, job.is_undelivered),
-                (3, "lease", is_marked)
-            );
-        }
+        let undelivered = Undelivered::new(7, 3, "lease".to_owned());
+        let RecordValue::Job(job) = undelivered.into_command("lost", Duration::ZERO).value else {
+            panic!("it is no job");
+        };
+        assert_eq!(
+            (job.retries, &*job.lease_token, job.is_undelivered),
+            (3, "lease", true)
+        );
     }
 }

@@ -109,14 +109,8 @@ pub enum Pushed {
 
 impl Clients {
     /// Gives a job that was activated for `timeout` to the next client with room. It occupies that
-    /// client's window if it `is_tracked`.
-    pub fn push(
-        &mut self,
-        job: ActivatedJob,
-        timeout: i64,
-        is_tracked: bool,
-        pool: &Arc<Pool>,
-    ) -> Pushed {
+    /// client's window.
+    pub fn push(&mut self, job: ActivatedJob, timeout: i64, pool: &Arc<Pool>) -> Pushed {
         let earlier = self
             .all
             .iter()
@@ -146,15 +140,13 @@ impl Clients {
                 if *lacks_memory && !is_drained {
                     continue;
                 }
-                if is_tracked {
-                    let held = HeldJob {
-                        key: job.key,
-                        deadline: job.deadline,
-                        retries: job.retries,
-                        ..HeldJob::default()
-                    };
-                    window.add(held, Instant::now());
-                }
+                let held = HeldJob {
+                    key: job.key,
+                    deadline: job.deadline,
+                    retries: job.retries,
+                    ..HeldJob::default()
+                };
+                window.add(held, Instant::now());
                 place.send((Ok(job), memory));
                 return Pushed::Sent;
             }
@@ -328,7 +320,7 @@ mod tests {
             ..ActivatedJob::default()
         };
         let pool = Budget::default().client_pool();
-        streams.with(&registration(), |clients| clients.push(job, 1, true, &pool))
+        streams.with(&registration(), |clients| clients.push(job, 1, &pool))
     }
 
     #[test]
@@ -341,7 +333,7 @@ mod tests {
                 variables: "x".repeat(500_000),
                 ..ActivatedJob::default()
             };
-            streams.with(&registration(), |clients| clients.push(job, 1, true, &pool))
+            streams.with(&registration(), |clients| clients.push(job, 1, &pool))
         };
         let stalled = streams.join(&registration(), 100);
         while push() == Pushed::Sent {}

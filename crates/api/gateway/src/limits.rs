@@ -101,9 +101,6 @@ pub const DOCUMENT_COMMANDS_MAX: usize = 4;
 pub const DOCUMENT_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause before a document command is sent again, in which a full inbox can drain.
 pub const DOCUMENT_RETRY_PAUSE: Duration = Duration::from_millis(100);
-/// How long the first document request waits for the feature level to rise while the cluster has a
-/// leader. After a start, the gateway learns the level with a delay.
-pub const FEATURE_LEVEL_GRACE: Duration = Duration::from_secs(5);
 /// Shortest pause between two passes over a document directory.
 pub const IMPORT_PAUSE: Duration = Duration::from_secs(5);
 /// Additional pause for each file, so that repeated passes cost the partitions next to nothing.

@@ -15,7 +15,7 @@ use skep_admin::pollers::{Poller, PollerReport};
 use skep_admin::{Admin, ReportPollers};
 use skep_dispatch::Brokers;
 use skep_protocol::access::{IdSet, JobScope};
-use skep_protocol::{Feature, NodeId, Tenant};
+use skep_protocol::{NodeId, Tenant};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::limits::{
@@ -191,8 +191,7 @@ impl Pollers {
             sleep(POLLER_REPORT_INTERVAL).await;
             let (report, topology) = (self.report(), brokers.topology());
             let nodes = topology.brokers();
-            let is_supported = brokers.feature_level().supports(Feature::WaitManagement);
-            if report.pollers.is_empty() || nodes.is_empty() || !is_supported {
+            if report.pollers.is_empty() || nodes.is_empty() {
                 continue;
             }
             let admin = admin_of(nodes[turn % nodes.len()].node);

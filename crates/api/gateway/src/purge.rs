@@ -136,9 +136,7 @@ impl LastPurge {
         if not_before().is_none_or(|time| time <= Instant::now()) {
             match timeout(TOPOLOGY_TIMEOUT, admin.call(GetPurgeStatus {})).await {
                 Ok(Ok(Some(status))) => self.completed.store(status.completed, Ordering::Relaxed),
-                Ok(Ok(None) | Err(RequestError::Unsupported)) => {
-                    *not_before() = Some(Instant::now() + RECHECK_INTERVAL)
-                }
+                Ok(Ok(None)) => *not_before() = Some(Instant::now() + RECHECK_INTERVAL),
                 Ok(Err(_)) | Err(_) => {}
             }
         }

@@ -1,36 +1,30 @@
 //! Files that clients upload and processes refer to.
 //!
-//! They are in the state of the partitions ([`replicated`]). Below feature level 3 they
-//! are in a [`directory`], which is imported afterwards ([`import`]). This file chooses between the
-//! two.
+//! They are in the state of the partitions ([`replicated`]). The directory of an earlier release is
+//! imported into it.
 //!
 //! **Invariant**: a request for an id takes the directory's file into account, so its result does
 //! not depend on the progress of the import.
 
-mod directory;
 mod error;
-mod import;
+mod head;
 mod replicated;
 
-use std::sync::{Arc, Once, OnceLock};
+use std::sync::{Arc, Once};
 
 use axum::body::Bytes;
 use futures::stream::BoxStream;
-use futures::{StreamExt, stream};
 use skep_dispatch::Brokers;
-use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::StoredDocument;
-use skep_protocol::{Actor, DocumentIntent, Feature, RejectionType, Tenant};
-use tokio::time::{Instant, sleep};
+use skep_protocol::{Actor, DocumentIntent, RejectionType, Tenant};
 use tracing::warn;
 
-use self::directory::Directory;
-pub use self::directory::{Head, Metadata, now};
 pub use self::error::StoreError;
-pub use self::import::{finish_document_import, import_documents};
-use self::replicated::{Replicated, Transfer};
+pub use self::head::{Head, Metadata};
+pub(crate) use self::replicated::Replicated;
+use self::replicated::Transfer;
 use crate::config::GatewayConfig;
-use crate::limits::{FEATURE_LEVEL_GRACE, SAME_PARTITION_PAUSE};
+use crate::migrations::{Directory, import_file};
 
 /// The documents of the cluster.
 #[derive(Clone)]
@@ -38,24 +32,15 @@ pub struct Documents {
     replicated: Replicated,
     directory: Option<Directory>,
     max_size: u64,
-    max_message_size: u64,
     unowned_need_hash: bool,
     unowned_warning: Arc<Once>,
-    /// When a request first found the cluster running at a lower feature level.
-    lower_level_since: Arc<OnceLock<Instant>>,
 }
 
 /// A document that is being received. It is discarded unless it is committed.
 pub struct Upload {
     size: u64,
-    /// The size limit, and the setting that it comes from.
-    limit: (u64, &'static str),
-    target: Target,
-}
-
-enum Target {
-    Directory(Directory, Vec<u8>),
-    Partition(Transfer),
+    max_size: u64,
+    transfer: Transfer,
 }
 
 /// A document that is being read.
@@ -79,24 +64,16 @@ fn owners(tenants: &[String]) -> impl Iterator<Item = &String> {
 impl Upload {
     /// Appends content.
     pub async fn write(&mut self, content: &[u8]) -> Result<(), StoreError> {
-        let (limit, setting) = self.limit;
         self.size += content.len() as u64;
-        if self.size > limit {
-            return Err(StoreError::TooLarge { limit, setting });
+        if self.size > self.max_size {
+            return Err(StoreError::TooLarge(self.max_size));
         }
-        match &mut self.target {
-            Target::Directory(_, whole) => whole.extend_from_slice(content),
-            Target::Partition(transfer) => transfer.write(content).await?,
-        }
-        Ok(())
+        self.transfer.write(content).await
     }
 
     /// Ends the content.
     pub async fn finish(&mut self) -> Result<(), StoreError> {
-        match &mut self.target {
-            Target::Directory(..) => Ok(()),
-            Target::Partition(transfer) => transfer.flush().await,
-        }
+        self.transfer.flush().await
     }
 }
 
@@ -107,10 +84,8 @@ impl Documents {
             replicated: Replicated::new(brokers, config.request_timeout),
             directory: config.documents.clone().map(Directory::new),
             max_size: config.max_document_size,
-            max_message_size: config.max_message_size as u64,
             unowned_need_hash: config.unowned_documents_need_hash,
             unowned_warning: Arc::new(Once::new()),
-            lower_level_since: Arc::default(),
         }
     }
 
@@ -138,65 +113,12 @@ impl Documents {
         Ok(self)
     }
 
-    /// Whether documents are replicated. If not, an upload is held in memory.
-    pub async fn are_replicated(&self) -> Result<bool, StoreError> {
-        Ok(self.directory_in_use().await?.is_none())
-    }
-
-    /// The directory, as long as documents are not replicated.
-    ///
-    /// Just after a start, the known feature level may be too low. The directory would then lack
-    /// new documents and have deleted ones, so the request waits.
-    async fn directory_in_use(&self) -> Result<Option<&Directory>, StoreError> {
-        let Replicated {
-            brokers, timeout, ..
-        } = &self.replicated;
-        let grace = FEATURE_LEVEL_GRACE.min(*timeout / 2);
-        let begun = Instant::now();
-        while !brokers
-            .feature_level()
-            .supports(Feature::ReplicatedDocuments)
-        {
-            brokers
-                .topology()
-                .require_primary()
-                .map_err(crate::failure::Failure::from)?;
-            if brokers.topology().has_leader(DEPLOYMENT_PARTITION) {
-                self.lower_level_since.get_or_init(Instant::now);
-            }
-            if self
-                .lower_level_since
-                .get()
-                .is_some_and(|since| since.elapsed() >= grace)
-            {
-                let directory = self.directory.as_ref().ok_or(StoreError::NoDirectory)?;
-                if !directory.is_superseded().await? {
-                    return Ok(Some(directory));
-                }
-            }
-            if begun.elapsed() >= *timeout {
-                return Err(StoreError::UnknownLevel);
-            }
-            sleep(SAME_PARTITION_PAUSE).await;
-        }
-        Ok(None)
-    }
-
     /// Begins an upload for the document with this id.
     pub async fn begin(&self, id: &str) -> Result<Upload, StoreError> {
-        let mut limit = (self.max_size, "documents.maxSize");
-        let target = match self.directory_in_use().await? {
-            Some(directory) => {
-                let setting = "maxMessageSize, until all brokers are upgraded";
-                limit = limit.min((self.max_message_size, setting));
-                Target::Directory(directory.clone(), Vec::new())
-            }
-            None => Target::Partition(self.replicated.begin(id).await?),
-        };
         Ok(Upload {
             size: 0,
-            limit,
-            target,
+            max_size: self.max_size,
+            transfer: self.replicated.begin(id).await?,
         })
     }
 
@@ -207,16 +129,14 @@ impl Documents {
         id: &str,
         metadata: Metadata,
     ) -> Result<Head, StoreError> {
-        let transfer = match upload.target {
-            Target::Directory(directory, whole) => {
-                return directory
-                    .run(id, move |it, id| it.create(id, metadata, &whole))
-                    .await;
-            }
-            Target::Partition(transfer) => transfer.move_to(id).await?,
-        };
+        let transfer = upload.transfer.move_to(id).await?;
         self.import(id).await?;
-        let head = Head::new(id, transfer.hash(), upload.size, metadata);
+        let head = Head {
+            document_id: id.to_owned(),
+            content_hash: transfer.hash(),
+            size: upload.size,
+            metadata,
+        };
         let document = StoredDocument {
             tenant_ids: self.replicated.tenant_ids(),
             ..head.to_document()
@@ -255,27 +175,15 @@ impl Documents {
         };
         let head = directory.run(id, Directory::find).await?;
         if let Some(head) = &head {
-            import::import_file(&self.replicated, directory, head).await?;
+            import_file(&self.replicated, directory, head).await?;
         }
         Ok(head)
     }
 
     /// Reads a document. With a hash, it must have that hash.
     pub async fn read(&self, id: &str, hash: Option<&str>) -> Result<Download, StoreError> {
-        let (document, content) = match self.directory_in_use().await? {
-            Some(directory) => {
-                let (head, whole) = directory.run(id, Directory::read).await?;
-                (
-                    head.to_document(),
-                    stream::iter([Ok(Bytes::from(whole))]).boxed(),
-                )
-            }
-            None => {
-                let document = self.find(id, hash.unwrap_or_default()).await?;
-                let content = self.replicated.download(&document).await?;
-                (document, content)
-            }
-        };
+        let document = self.find(id, hash.unwrap_or_default()).await?;
+        let content = self.replicated.download(&document).await?;
         if hash.is_none() {
             self.check_without_hash(&document)?;
         }
@@ -315,8 +223,7 @@ impl Documents {
 
     /// Deletes the documents with this id. The hash counts only for a document without a tenant.
     pub async fn delete(&self, id: &str, hash: Option<&str>) -> Result<(), StoreError> {
-        let is_replicated = self.are_replicated().await?;
-        if is_replicated && self.replicated.tenants.is_some() {
+        if self.replicated.tenants.is_some() {
             let hash = hash.unwrap_or_default();
             let document = self.find(id, hash).await?;
             if hash.is_empty() {
@@ -331,21 +238,15 @@ impl Documents {
             file => (file?, false),
         };
         // Otherwise the file stays, for a restore to a point before the import.
-        let removes_file = is_damaged || !is_replicated;
-        if removes_file {
+        if is_damaged {
             directory.run(id, Directory::delete).await?;
-            // An import that has begun meanwhile may have read the file.
-            if !self.are_replicated().await? {
-                return Ok(());
-            }
         }
-        directory.supersede().await?;
         match self
             .replicated
             .delete(id, file.map(|head| head.content_hash))
             .await
         {
-            Err(error) if removes_file && error.is(RejectionType::NotFound) => Ok(()),
+            Err(error) if is_damaged && error.is(RejectionType::NotFound) => Ok(()),
             deleted => deleted,
         }
     }

@@ -4,15 +4,7 @@
 //! gateway has no settings for traces.
 
 use http::{HeaderMap, HeaderValue};
-use skep_protocol::Feature;
 use skep_protocol::trace::{TRACEPARENT, TRACESTATE, TraceContext};
-
-use crate::commands::Gateway;
-
-/// The context for a command, if the request has a valid one and all brokers understand it.
-pub fn for_command(gateway: &Gateway, headers: &HeaderMap) -> Option<Box<TraceContext>> {
-    read(headers).filter(|_| gateway.brokers.feature_level().supports(Feature::Traces))
-}
 
 /// The context of a request, if it has exactly one that is valid.
 pub fn read(headers: &HeaderMap) -> Option<Box<TraceContext>> {

@@ -8,7 +8,7 @@ use skep_gateway::rest::asked::{Asked, Json};
 use skep_gateway::rest::problem::Problem;
 use skep_gateway::rest::shape::{Document, Key, answers, requests};
 use skep_protocol::values::{AgentConfiguration, AgentHistory, AgentInstance, AgentUsage};
-use skep_protocol::{AgentInstanceIntent, Command, Feature, RecordValue};
+use skep_protocol::{AgentInstanceIntent, Command, RecordValue};
 use skep_query::enums::AGENT_ROLE;
 
 const STATUSES: &[&str] = &["IDLE", "THINKING", "TOOL_CALLING", "TOOL_DISCOVERY"];
@@ -108,20 +108,8 @@ pub async fn update(asked: Asked, sent: AgentReport) -> Result<Json<AgentReportR
 async fn send(
     asked: &Asked,
     intent: AgentInstanceIntent,
-    mut report: AgentInstance,
+    report: AgentInstance,
 ) -> Result<Json<AgentReportResult>, Problem> {
-    // An earlier release stores the limits as they are sent.
-    if !asked
-        .gateway
-        .brokers
-        .feature_level()
-        .supports(Feature::FullerRecords)
-    {
-        for item in &mut report.history {
-            item.configuration
-                .complete_limits(&AgentConfiguration::default());
-        }
-    }
     // The element instance decides the partition: a restored agent may have moved.
     let element = skep_protocol::Key(report.element_instance_key);
     let command = Command::new(element, intent, report);
@@ -163,10 +151,16 @@ fn report(sent: AgentReport) -> Result<AgentInstance, String> {
     let status = sent
         .status
         .map(|status| one_of("status", &status, STATUSES));
-    let history =
-        sent.history.iter().enumerate().map(|(index, sent)| {
-            item(sent).map_err(|problem| format!("history[{index}].{problem}"))
-        });
+    let mut ids = std::collections::BTreeSet::new();
+    let history = sent.history.iter().enumerate().map(|(index, sent)| {
+        let is_unique = ids.insert(&sent.history_item_id);
+        require(
+            is_unique,
+            "historyItemId must differ from those of the other items.",
+        )
+        .and_then(|()| item(sent))
+        .map_err(|problem| format!("history[{index}].{problem}"))
+    });
     Ok(AgentInstance {
         element_instance_key: sent.element_instance_key.0,
         job_key: sent.job_key.0,
@@ -179,12 +173,7 @@ fn report(sent: AgentReport) -> Result<AgentInstance, String> {
 
 fn check_first(report: AgentInstance) -> Result<AgentInstance, String> {
     let mut all = AgentConfiguration::default();
-    let mut ids = std::collections::HashSet::new();
-    for item in report
-        .history
-        .iter()
-        .filter(|item| ids.insert(&item.history_item_id))
-    {
+    for item in &report.history {
         require(
             matches!(&*item.role, "CONFIGURATION" | "USER") && item.usage == AgentUsage::default(),
             "The history of a new agent instance may only have CONFIGURATION and USER items, without token counts.",
@@ -205,15 +194,16 @@ fn item(sent: &AgentReportItem) -> Result<AgentHistory, String> {
             "historyItemId must have 1 to {AGENT_ITEM_ID_CHARACTERS_MAX} characters."
         ));
     }
-    require(
-        sent.loop_iteration >= 0,
-        "loopIteration must not be negative.",
-    )?;
+    require(sent.loop_iteration > 0, "loopIteration must be at least 1.")?;
     let role = one_of("role", &sent.role, AGENT_ROLE)?;
     let configuration = configuration(sent)?;
     require(
         role == "CONFIGURATION" || configuration == AgentConfiguration::default(),
         "role must be CONFIGURATION to set model, provider, systemPrompt, tools or limits.",
+    )?;
+    require(
+        role != "CONFIGURATION" || !configuration.attributes().is_empty(),
+        "role CONFIGURATION needs a model, provider, systemPrompt, tools or limits.",
     )?;
     let (metrics, mut usage) = sent.metrics.as_ref().map(metrics).unwrap_or_default();
     if role == "ASSISTANT" {

@@ -17,7 +17,7 @@ use skep_gateway::rest::shape::{Document, Key, answers, requests};
 use skep_protocol::values::{
     BatchOperationCreation, BatchOperationType, Dependents, HistoryDeletion, MappingInstruction,
 };
-use skep_protocol::{BatchOperationLifecycleManagementIntent, Feature, PartitionId, Tenant};
+use skep_protocol::{BatchOperationLifecycleManagementIntent, PartitionId, Tenant};
 use skep_query::{Condition, Entity, Search, SearchRequest};
 
 pub use self::body::Filtered;
@@ -304,12 +304,7 @@ async fn delete(asked: Asked, sent: Reference, entity: Entity) -> Result<(), Pro
         is_decision,
         ..HistoryDeletion::default()
     };
-    let cascades = asked
-        .gateway
-        .brokers
-        .feature_level()
-        .supports(Feature::CascadingDeletion);
-    if let Some(partition) = partition.filter(|_| cascades && !is_decision) {
+    if let Some(partition) = partition.filter(|_| !is_decision) {
         let is_running = groups
             .iter()
             .any(|it| matches!(it.values[2].text(), Some("ACTIVE" | "SUSPENDED")));

@@ -10,15 +10,14 @@ use futures::future::join_all;
 use skep_admin::exporters::{ExporterChange, ExporterReport, combine};
 use skep_admin::{
     BrokerReport, ChangeExporter, ChangeExporting, ExportingChange, GetBroker, ReplicaReport,
-    RequestError,
 };
 use skep_dispatch::{BrokerInfo, PartitionInfo, Role};
 use skep_gateway::limits::BROKER_REPORT_TIMEOUT;
-use skep_gateway::rest::admin::{call, call_on};
+use skep_gateway::rest::admin::call;
 use skep_gateway::rest::asked::{Asked, Json};
 use skep_gateway::rest::problem::Problem;
 use skep_gateway::rest::shape::{answers, requests};
-use skep_protocol::{Feature, NodeId};
+use skep_protocol::NodeId;
 use skep_query::shown_instant;
 use tokio::time::timeout;
 
@@ -145,8 +144,6 @@ answers! {
     }
 }
 
-const EARLIER_RELEASE: &str = "The broker is of an earlier release, which does not tell this";
-
 /// What a broker has told, or why it has not.
 type Told = Result<BrokerReport, String>;
 
@@ -210,8 +207,11 @@ pub async fn exporting(asked: Asked, (): ()) -> Result<Json<ExportingStatus>, Pr
     let reports = join_all(brokers.iter().map(|&broker| ask(&asked, NodeId(broker)))).await;
     let mut status = String::new();
     for (broker, report) in brokers.into_iter().zip(reports) {
-        let own =
-            report.and_then(|report| report.exporting.ok_or_else(|| EARLIER_RELEASE.to_owned()));
+        let own = report.and_then(|report| {
+            report
+                .exporting
+                .ok_or_else(|| "The broker does not report it".to_owned())
+        });
         let own = own.map_err(|reason| {
             let detail = format!("The exporting status of broker {broker} is unknown. {reason}");
             Problem::new(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", detail)
@@ -232,34 +232,13 @@ pub async fn pause_exporting(asked: Asked, (): ()) -> Result<(), Problem> {
         true => ExportingChange::SoftPause,
         false => ExportingChange::Pause,
     };
-    change_exporting(&asked, change).await
+    call(&asked, ChangeExporting { change }).await
 }
 
 /// Resumes exporting on all brokers.
 pub async fn resume_exporting(asked: Asked, (): ()) -> Result<(), Problem> {
-    change_exporting(&asked, ExportingChange::Resume).await
-}
-
-async fn change_exporting(asked: &Asked, change: ExportingChange) -> Result<(), Problem> {
-    if asked
-        .gateway
-        .brokers
-        .feature_level()
-        .supports(Feature::ClusterRecord)
-    {
-        return call(asked, ChangeExporting { change }).await;
-    }
-    let brokers = members(asked);
-    let send = |&id: &u32| call_on(asked, Some(NodeId(id)), ChangeExporting { change });
-    let results = join_all(brokers.iter().map(send)).await;
-    for (broker, result) in brokers.into_iter().zip(results) {
-        result.map_err(|problem| {
-            let (_, _, reason) = problem.parts();
-            let detail = format!("Broker {broker} did not confirm the change, but others may have applied it; repeat the request. {reason}");
-            Problem::interrupted(detail)
-        })?;
-    }
-    Ok(())
+    let change = ExportingChange::Resume;
+    call(&asked, ChangeExporting { change }).await
 }
 
 /// The members, or broker 0 while none is known, so that asking all of them fails.
@@ -277,7 +256,6 @@ async fn ask(asked: &Asked, broker: NodeId) -> Told {
     let admin = operations.admin(Some(broker));
     match timeout(BROKER_REPORT_TIMEOUT, admin.call(GetBroker {})).await {
         Err(_) => Err("The broker does not answer".to_owned()),
-        Ok(Err(RequestError::Unsupported)) => Err(EARLIER_RELEASE.to_owned()),
         Ok(report) => report.map_err(|error| error.message()),
     }
 }

@@ -1,11 +1,9 @@
 //! Evaluation of FEEL expressions, for connectors and for people who try them out.
 
-use skep_feel::{Environment, Expression, Value};
 use skep_gateway::commands;
 use skep_gateway::rest::asked::{Asked, Json};
 use skep_gateway::rest::problem::Problem;
 use skep_gateway::rest::shape::{Document, Key, answers, requests};
-use skep_gateway::stored_documents::now;
 use skep_protocol::values;
 
 requests! {
@@ -55,17 +53,7 @@ pub async fn evaluate(
         scope_key: sent.scope_key.map_or(0, |key| key.0),
         ..values::Expression::default()
     };
-    let evaluated = match asked.gateway.brokers.feature_level() {
-        // Brokers of earlier releases do not evaluate expressions for clients.
-        skep_protocol::FeatureLevel::V1 if expression.scope_key == 0 => {
-            // An evaluation may take a moment, in which this thread would serve nobody else.
-            let here = tokio::task::spawn_blocking(move || evaluate_here(expression)).await;
-            let failed =
-                |error| Problem::invalid_argument(format!("The evaluation ended badly: {error}"));
-            here.map_err(failed)??
-        }
-        _ => commands::expressions::evaluate(&asked.gateway, expression, terms).await?,
-    };
+    let evaluated = commands::expressions::evaluate(&asked.gateway, expression, terms).await?;
     let warnings = evaluated.warnings.into_iter();
     let secrets = evaluated.referenced_secrets.into_iter();
     Ok(Json(EvaluatedExpression {
@@ -81,28 +69,4 @@ pub async fn evaluate(
             })
             .collect(),
     }))
-}
-
-/// Evaluates an expression without any state.
-fn evaluate_here(asked: values::Expression) -> Result<values::Expression, Problem> {
-    let invalid = |error: &dyn std::fmt::Display| Problem::invalid_argument(error.to_string());
-    let Some(source) = asked.expression.strip_prefix('=') else {
-        return Ok(values::Expression {
-            result: Value::string(asked.expression.as_str()).to_json(),
-            ..asked
-        });
-    };
-    let expression = Expression::parse(source).map_err(|error| invalid(&error))?;
-    let variables = skep_gateway::documents::or_empty_object(asked.variables.clone());
-    let variables = Value::from_json(&variables).map_err(|error| invalid(&error))?;
-    let scope = |name: &str| variables.as_context()?.get(name).cloned();
-    let environment = Environment::at_epoch_millis(now(), rand::random());
-    let evaluated = expression.evaluate(&scope, &environment);
-    let evaluated = evaluated.map_err(|error| invalid(&error))?;
-    let warnings = evaluated.warnings.iter().map(ToString::to_string);
-    Ok(values::Expression {
-        result: evaluated.value.to_json(),
-        warnings: warnings.collect(),
-        ..asked
-    })
 }

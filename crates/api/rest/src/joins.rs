@@ -1,14 +1,12 @@
 //! Tokens that wait at joining gateways. They are not among the wait states, because clients fail
 //! on a wait state type that they do not know.
 
-use skep_dispatch::feature_gate;
 use skep_gateway::commands::dry_runs;
-use skep_gateway::failure::Failure;
 use skep_gateway::rest::asked::{Asked, Json};
 use skep_gateway::rest::problem::Problem;
 use skep_gateway::rest::shape::{Key, answers};
 use skep_protocol::preview::{self, IncomingFlow};
-use skep_protocol::{Command, Feature, ProcessInstanceIntent, values};
+use skep_protocol::{Command, ProcessInstanceIntent, values};
 
 answers! {
     /// The joining gateways at which tokens of a process instance wait.
@@ -40,9 +38,6 @@ answers! {
 
 /// Lists the waiting joins of a process instance.
 pub async fn waiting(asked: Asked, (): ()) -> Result<Json<WaitingJoins>, Problem> {
-    let level = asked.gateway.brokers.feature_level();
-    let feature = || "Listing waiting joins".to_owned();
-    feature_gate::require(level, Feature::WaitingJoins.level(), feature).map_err(Failure::from)?;
     let command = Command::new(
         skep_protocol::Key(asked.key()?),
         ProcessInstanceIntent::ActivateElement,

@@ -89,7 +89,7 @@ pub async fn bring_back(asked: Asked, sent: Restoration) -> Result<Restored, Pro
             .await?;
         return Ok(Restored::Input);
     }
-    check_version(&*asked.gateway.brokers, sent.content_version.unwrap_or(1))?;
+    check_version(sent.content_version.unwrap_or(1))?;
     let key = asked.key()?;
     let command = restoration::restoration_of(key, past);
     if is_wanted(&asked.query, &[DRY_RUN])? {

@@ -14,7 +14,7 @@ use skep_gateway::rest::problem::Problem;
 use skep_gateway::rest::search::Indexes;
 use skep_gateway::stored_documents::Documents;
 use skep_protocol::access::{Grants, IdSet, Permission, ResourceType, Rights};
-use skep_protocol::{Actor, ActorKind, Feature, Key, OperationReference, Tenant};
+use skep_protocol::{Actor, ActorKind, Key, OperationReference, Tenant};
 use skep_query::{Entity, SearchRequest};
 use tokio::time::{Instant, sleep};
 
@@ -77,17 +77,13 @@ fn refusal(problem: impl Into<Problem>) -> (u16, String) {
     (status, detail)
 }
 
-/// Refuses content with fields that some broker would ignore.
-pub(super) fn check_version(brokers: &dyn Brokers, version: u32) -> Result<(), Problem> {
-    let latest = if brokers.feature_level().supports(Feature::PastInstancesV2) {
-        2
-    } else {
-        1
-    };
+/// Refuses content with fields that the brokers would ignore.
+pub(super) fn check_version(version: u32) -> Result<(), Problem> {
+    let latest = 2;
     match version <= latest {
         true => Ok(()),
         false => Err(Problem::invalid_argument(format!(
-            "Expected content of version {latest} or lower, but it has version {version}. Upgrade all brokers first"
+            "Expected content of version {latest} or lower, but it has version {version}. Use the program of the cluster's release"
         ))),
     }
 }
@@ -151,7 +147,7 @@ impl RestorationClient {
     ) -> Result<Option<Key>, (u16, String)> {
         let (gateway, deadline) = (&*self.gateway, Instant::now() + self.indexes.time_limit);
         if version != INPUT_VERSION {
-            check_version(&*gateway.brokers, version).map_err(refusal)?;
+            check_version(version).map_err(refusal)?;
         }
         loop {
             let command = restoration::restoration_of(key.0, content.clone());

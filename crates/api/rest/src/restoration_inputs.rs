@@ -11,9 +11,7 @@ use skep_gateway::stored_documents::Documents;
 use skep_protocol::access::ResourceType;
 use skep_protocol::values::{Message, StoredDocument};
 use skep_protocol::wire::Reader;
-use skep_protocol::{
-    Command, DocumentIntent, Feature, Intent, Key, MessageIntent, RecordValue, Tenant,
-};
+use skep_protocol::{Command, DocumentIntent, Intent, Key, MessageIntent, RecordValue, Tenant};
 
 /// The version of content that is an [`Input`].
 pub const INPUT_VERSION: u32 = 3;
@@ -74,15 +72,6 @@ impl Input {
             }
             Input::Message(message) => _ = messages::publish(gateway, message, terms).await?,
             Input::Document(intent, _) if is_dry_run && intent != DocumentIntent::Find => {}
-            Input::Document(..)
-                if !brokers
-                    .feature_level()
-                    .supports(Feature::ReplicatedDocuments) =>
-            {
-                return Err(Problem::invalid_argument(
-                    "Documents are not replicated yet. Upgrade all brokers first",
-                ));
-            }
             Input::Document(intent, mut document) => {
                 let owners = &mut document.tenant_ids;
                 if let Some(rights) = rights {

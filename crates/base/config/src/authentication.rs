@@ -76,9 +76,7 @@ impl AuthenticationConfig {
                 Ok(Some(AuthenticationConfig::Basic(all)))
             }
             Mode::Oidc => {
-                let checks = checks(source, below)?;
-                let is_legacy = has_own_mode && !checks.authorizations && !checks.tenants;
-                let oidc = OidcConfig::from_source(source, &key("oidc"), is_legacy)?;
+                let oidc = OidcConfig::from_source(source, &key("oidc"))?;
                 Ok(Some(AuthenticationConfig::Oidc(oidc)))
             }
         }

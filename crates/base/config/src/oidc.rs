@@ -46,8 +46,8 @@ pub struct OidcConfig {
     pub clock_skew: Duration,
     /// As whom the cluster lets people sign in with a browser; `None` if they cannot.
     pub client: Option<OidcClientConfig>,
-    /// The claim that names a user; `None` if callers are named for the audit log only.
-    pub username_claim: Option<String>,
+    /// The claim that names a user.
+    pub username_claim: String,
     /// The claim that names a client.
     pub client_id_claim: Option<String>,
     /// Whether a token with both is a user's.
@@ -102,12 +102,8 @@ fn of_camunda(name: &str) -> String {
 }
 
 impl OidcConfig {
-    /// Reads the keys below `below`. If `is_legacy`, the defaults are those of the first release.
-    pub(crate) fn from_source(
-        source: &Source,
-        below: &str,
-        is_legacy: bool,
-    ) -> Result<OidcConfig, ConfigError> {
+    /// Reads the keys below `below`.
+    pub(crate) fn from_source(source: &Source, below: &str) -> Result<OidcConfig, ConfigError> {
         let needed = |name: &str| {
             let key = format!("{below}.{name}");
             let missing = || format!("OIDC authentication needs {}.", with_variable(&key));
@@ -118,8 +114,6 @@ impl OidcConfig {
             let text = source.optional_text(key)?;
             text.map(|text| claim_name(source, key, &text)).transpose()
         };
-        let client_id_claim = claim(&of_camunda("clientIdClaim"))?;
-        let subject = (!is_legacy || client_id_claim.is_some()).then(|| "sub".to_owned());
         let required = |text: &String| match text.split_once('=') {
             Some((name, value)) if !value.is_empty() => Ok((
                 claim_name(source, REQUIRED_CLAIMS, name)?,
@@ -139,8 +133,9 @@ impl OidcConfig {
             additional_keys: source.list(&of_camunda("additionalJwkSetUris"))?,
             clock_skew: clock_skew(source)?,
             client: client(source, below)?,
-            username_claim: claim(&of_camunda("usernameClaim"))?.or(subject),
-            client_id_claim,
+            username_claim: claim(&of_camunda("usernameClaim"))?
+                .unwrap_or_else(|| "sub".to_owned()),
+            client_id_claim: claim(&of_camunda("clientIdClaim"))?,
             prefers_username: source.boolean(&of_camunda("preferUsernameClaim"))?,
             groups_claim: claim(GROUPS_CLAIM)?,
             required_claims: required_claims

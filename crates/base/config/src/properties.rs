@@ -406,7 +406,7 @@ const AFTER_BACKUPS: &[Property] = &[
     key(
         "zeebe.broker.documents.directory",
         "",
-        "Document directory of an earlier release, which is imported once all brokers are upgraded. If not given, documents below the data directory of a single broker.",
+        "Document directory of an earlier release, which is imported. If not given, documents below the data directory of a single broker.",
     ),
     key(
         "zeebe.broker.documents.requireHashWithoutTenant",
@@ -495,7 +495,7 @@ const AFTER_BACKUPS: &[Property] = &[
     key(
         "zeebe.gateway.documents.directory",
         "",
-        "Document directory of an earlier release, which is imported once all brokers are upgraded.",
+        "Document directory of an earlier release, which is imported.",
     ),
     key(
         "zeebe.gateway.documents.requireHashWithoutTenant",

@@ -42,9 +42,14 @@ fn grants(role: &str, on: ResourceType, permission: Permission) -> bool {
         ("readonly-admin" | TASK_WORKER, R::Component) => true,
         ("readonly-admin", _) => permission.name().starts_with("READ"),
         ("connectors", R::Message) | ("app-integrations", R::Document) => permission == P::Create,
+        ("connectors", R::ClusterVariable) => permission == P::Read,
+        ("connectors", R::Expression) => permission == P::Evaluate,
         ("connectors", _) => matches!(
             permission,
-            P::ReadProcessDefinition | P::UpdateProcessInstance
+            P::ReadProcessDefinition
+                | P::CreateProcessInstance
+                | P::ReadProcessInstance
+                | P::UpdateProcessInstance
         ),
         ("rpa", R::Resource) => permission == P::Read,
         ("rpa", _) => permission == P::UpdateProcessInstance,

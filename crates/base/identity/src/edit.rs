@@ -5,6 +5,7 @@
 //! - The initial setup never opens again.
 
 use prost::Message;
+use skep_protocol::access::{IdSet, ResourceType};
 use skep_protocol::values::{Identity, IdentityDelta, Protection};
 use skep_protocol::{IdentityIntent, Rejection, RejectionType};
 
@@ -68,8 +69,14 @@ impl Directory {
                     "The new user would inherit the {left} from a former user of the settings or an identity provider. Remove that first, or choose another username"
                 )));
             }
-            (IdentityIntent::Create, [entry]) => edit.create(entry, command, keys)?,
-            (IdentityIntent::Update, [entry]) => edit.update(entry, command)?,
+            (IdentityIntent::Create, [entry]) => {
+                edit.create(entry, command, keys)?;
+                self.check_references(entry, command)?;
+            }
+            (IdentityIntent::Update, [entry]) => {
+                edit.update(entry, command)?;
+                self.check_references(entry, command)?;
+            }
             (IdentityIntent::Delete, [entry]) => edit.delete(entry)?,
             (IdentityIntent::ChangePassword, [old, new]) => edit.change_password(old, new)?,
             (IdentityIntent::SetUp, [user]) => {
@@ -157,6 +164,33 @@ impl Directory {
             }
         }
         Ok(())
+    }
+
+    /// Checks a request against other entries. Configured entries are exempt, since nobody would
+    /// see their rejection.
+    fn check_references(&self, entry: &Entry, command: &Identity) -> Result<(), Rejection> {
+        if entry.kind() == Kind::MappingRule
+            && let Some(other) = self.all(Kind::MappingRule).find(|other| {
+                other.id != entry.id
+                    && other.claim_name == entry.claim_name
+                    && other.claim_value == entry.claim_value
+            })
+        {
+            return Err(Rejection::already_exists(format!(
+                "The {other} already has this claim and value. Use that rule"
+            )));
+        }
+        if entry.kind() != Kind::Authorization || entry.resource_id == IdSet::WILDCARD {
+            return Ok(());
+        }
+        let kind = match entry.resource_type() {
+            Some(ResourceType::User) if !command.external_users => Kind::User,
+            Some(ResourceType::Group) if !command.external_groups => Kind::Group,
+            Some(ResourceType::Role) => Kind::Role,
+            Some(ResourceType::MappingRule) => Kind::MappingRule,
+            _ => return Ok(()),
+        };
+        self.find(&Entry::new(kind, &entry.resource_id)).map(drop)
     }
 
     fn check_room(&self) -> Result<(), Rejection> {
@@ -391,7 +425,10 @@ fn check_changeable(entry: &Entry) -> Result<(), Rejection> {
         let reason = format!(
             "The {entry} cannot be changed: the default roles and the default tenant are built in. Create a role or tenant of your own"
         );
-        return Err(Rejection::new(RejectionType::Forbidden, reason));
+        return Err(match entry.kind() {
+            Kind::Role => Rejection::invalid_state(reason),
+            _ => Rejection::new(RejectionType::Forbidden, reason),
+        });
     }
     Ok(())
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use skep_protocol::access::IdSet;
+use skep_protocol::access::{IdSet, ResourceType};
 use skep_protocol::values::Identity;
 use skep_protocol::{IdentityIntent, RejectionType};
 use thiserror::Error;
@@ -28,10 +28,19 @@ impl Default for External {
 }
 
 impl External {
+    /// Whether an entry's owner, or the user that an authorization is about, is external.
+    pub fn has_user_of(&self, entry: &Entry) -> bool {
+        let is_about_user = entry.kind() == Kind::Authorization
+            && entry.resource_type() == Some(ResourceType::User)
+            && entry.resource_id != IdSet::WILDCARD;
+        self.users.contains(&entry.owner_id)
+            || is_about_user && self.users.contains(&entry.resource_id)
+    }
+
     /// The value of a command for one entry.
     pub fn command(&self, entry: Entry) -> Identity {
         Identity {
-            external_users: self.users.contains(&entry.owner_id),
+            external_users: self.has_user_of(&entry),
             external_groups: self.groups,
             ..Identity::of(entry)
         }

@@ -172,7 +172,7 @@ fn bad_changes_are_rejected() {
         (Create, member(Role, "other", User, "ann"), NotFound),
         (Update, entity(User, "bob"), NotFound),
         (Delete, member(Role, "clerk", User, "ann"), NotFound),
-        (Update, entity(Role, ADMIN), Forbidden),
+        (Update, entity(Role, ADMIN), InvalidState),
         (Delete, entity(Tenant, "<default>"), Forbidden),
         (Create, grant(Role, "rpa", &[P::Read]), Forbidden),
         (Delete, Entry::new(Kind::Authorization, "1001"), Forbidden),

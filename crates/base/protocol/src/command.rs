@@ -150,7 +150,7 @@ pub struct Envelope {
     pub body: EnvelopeBody,
     /// The sender's latest cut; [`CutId::NONE`] if it makes none.
     pub cut: CutId,
-    /// The sender's end of the channel; it needs [`Feature::ChannelResync`](crate::Feature).
+    /// The sender's end of the channel; `None` in an envelope of version 1.
     pub channel: Option<ChannelState>,
 }
 
@@ -235,8 +235,7 @@ impl Envelope {
         out
     }
 
-    /// Decodes an envelope. Versions that know no cuts end it after the body, and ignore what
-    /// follows there.
+    /// Decodes an envelope. One without a cut and a generation ends after the body.
     pub fn decode(bytes: &[u8]) -> Result<Envelope, DecodeError> {
         let reader = &mut Reader::new(bytes);
         let channel = match reader.u8("envelope version")? {
@@ -285,8 +284,7 @@ impl Envelope {
     }
 }
 
-/// Appends a generation of backup ids. The first is omitted, so that releases without generations
-/// can read every message until the first reset.
+/// Appends a generation of backup ids. The first is omitted.
 pub(crate) fn put_generation(out: &mut Vec<u8>, generation: u64) {
     if generation > 0 {
         put_varint(out, generation);

@@ -21,7 +21,7 @@ pub enum RejectionType {
     /// The caller lacks a permission, or names a tenant that is not its own.
     Forbidden = 7,
     /// A queue is full or partitions are being added, so the client should retry.
-    /// Only in answers, from feature level 4.
+    /// Only in answers.
     ResourceExhausted = 8,
 }
 

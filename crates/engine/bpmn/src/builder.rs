@@ -239,6 +239,12 @@ impl ProcessBuilder {
         self.element("intermediateCatchEvent", id, &definition)
     }
 
+    /// Adds a conditional event that triggers at once. A loop needs one if nothing else in it waits.
+    #[must_use]
+    pub fn immediate_catch(self, id: &str) -> Self {
+        self.element("intermediateCatchEvent", id, &conditional("=true", ""))
+    }
+
     /// Adds a timer catch event with an ISO-8601 duration or an expression.
     #[must_use]
     pub fn timer_catch(self, id: &str, duration: &str) -> Self {

@@ -23,17 +23,12 @@ mod compile;
 mod document;
 mod limits;
 pub mod model;
-mod newer;
 #[cfg(any(test, feature = "testkit"))]
 pub mod shapes;
 mod supported;
 pub mod timer;
 mod validate;
 
-pub use newer::{
-    newer_than_fourth_release, newer_than_release, newer_than_second_release,
-    newer_than_third_release,
-};
 pub use skep_xml::{Kind, Problem, Reason, Rejection, in_plain_utf8, one_line, quote, text};
 pub use supported::{Feature, Supported, unsupported};
 
@@ -142,7 +137,7 @@ fn read(tree: &roxmltree::Document<'_>, origin: Origin, problems: &mut Problems)
         .filter_map(|draft| compile::compile(&document, draft, is_valid, problems))
         .collect();
     if processes.len() == drafts.len() {
-        validate::loops::check(&processes, &drafts, problems);
+        validate::loops::check(&processes, &drafts, origin == Origin::New, problems);
     } else {
         assert!(!problems.is_empty(), "a process vanished without a problem");
     }

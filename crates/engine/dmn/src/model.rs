@@ -157,18 +157,6 @@ impl Model {
         &self.namespace
     }
 
-    /// A description of FEEL syntax in it that brokers below feature level 4 cannot parse.
-    #[must_use]
-    pub fn extended_syntax(&self) -> Option<&'static str> {
-        self.nodes.iter().find_map(|node| match &node.logic {
-            Logic::Input(..) => None,
-            Logic::Decision { expression, .. } | Logic::Knowledge(expression) => {
-                expression.extended_syntax()
-            }
-            Logic::Service { function, .. } => function.extended_syntax(),
-        })
-    }
-
     /// The decisions of the resource, in document order.
     pub fn decisions(&self) -> impl Iterator<Item = Decision<'_>> {
         self.decisions.iter().map(|index| Decision {

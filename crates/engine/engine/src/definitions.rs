@@ -196,7 +196,7 @@ impl Definition {
             .find(|process| *process.id == *stored.bpmn_process_id)
             .ok_or("its resource does not hold it")?;
         if !stored.is_whole {
-            // Its instances go on as they were deployed, and brokers of that release can follow.
+            // Its instances go on as they were deployed.
             process.leave_out_additions();
         }
         if stored.has_zeebe_order {

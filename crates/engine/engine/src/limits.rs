@@ -95,7 +95,7 @@ pub const COMPILED_RESOURCE_BYTES_MAX: usize = 64 << 20;
 pub const DEPLOYMENT_BYTES_MAX: usize = 4 << 20;
 
 /// Largest size that a deployment may add to the log and the state, which have at least three copies
-/// of each resource. Below feature level 4 it is [`DEPLOYMENT_BYTES_MAX`].
+/// of each resource.
 pub const DEPLOYMENT_WRITTEN_BYTES_MAX: usize = 16 << 20;
 
 const _: () = assert!(DEPLOYMENT_WRITTEN_BYTES_MAX < skep_state::EVALUATION_BYTES_MAX);

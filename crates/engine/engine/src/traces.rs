@@ -7,7 +7,7 @@
 
 use skep_protocol::trace::{RecordSpan, TRACEPARENT, TRACESTATE, TraceContext};
 use skep_protocol::{
-    Feature, IncidentIntent, Intent, JobIntent, Key, ProcessInstanceIntent,
+    IncidentIntent, Intent, JobIntent, Key, ProcessInstanceIntent,
     ProcessMessageSubscriptionIntent, Record, RecordType, RecordValue, values,
 };
 
@@ -21,7 +21,7 @@ const START: u32 = 1;
 
 /// Whether new instances may be traced.
 pub(crate) fn is_on(p: &Processing) -> bool {
-    p.config.rules.sampler.is_some() && p.context.feature_level.supports(Feature::Traces)
+    p.config.rules.sampler.is_some()
 }
 
 /// The context of a message's sender, if it has to be kept.

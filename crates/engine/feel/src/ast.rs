@@ -295,7 +295,6 @@ pub(crate) struct Program {
     pub(crate) names_tried: usize,
     /// Number of variables that are read by [`Node::VariableOrFunction`].
     pub(crate) optional_variables: usize,
-    pub(crate) extended_syntax: Option<&'static str>,
 }
 
 impl Program {

@@ -196,11 +196,6 @@ impl Expression {
         self.program.names_tried
     }
 
-    /// A description of syntax in it that brokers below feature level 4 cannot parse.
-    pub fn extended_syntax(&self) -> Option<&'static str> {
-        self.program.extended_syntax
-    }
-
     /// Whether it reads a name that it does not define itself.
     pub fn needs_variables(&self) -> bool {
         self.program.variables.len() > self.program.optional_variables

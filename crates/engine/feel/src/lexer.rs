@@ -216,7 +216,7 @@ pub(crate) fn is_name_start(c: char) -> bool {
 }
 
 /// Characters of Java's identifiers that FEEL's names lack.
-pub(crate) fn is_java_letter(c: char) -> bool {
+fn is_java_letter(c: char) -> bool {
     matches!(c, '¢' | '£' | '¤' | '¥' | 'ª' | 'µ' | 'º')
 }
 

@@ -29,8 +29,7 @@ pub struct Relation {
     pub ours: String,
     /// The field of the related rows.
     pub theirs: String,
-    /// For a relation of rows to their parents: whether any ancestor may match. Brokers of earlier
-    /// releases test only the parent.
+    /// For a relation of rows to their parents: whether any ancestor may match.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub transitive: bool,
 }
@@ -54,16 +53,6 @@ pub enum Test {
     Json(JsonTest),
     /// The value is a list, and all of its members pass.
     Every(Box<Test>),
-}
-
-impl Test {
-    fn is_extended(&self) -> bool {
-        match self {
-            Test::ILike(_) | Test::Json(_) | Test::Every(_) => true,
-            Test::Member(test) => test.is_extended(),
-            Test::Exists | Test::OneOf(_) | Test::Between(..) | Test::Like(_) => false,
-        }
-    }
 }
 
 impl Condition {
@@ -96,16 +85,6 @@ impl Condition {
             Condition::Not(condition) => condition.names(field),
             Condition::Field(tested, _) => tested == field,
             Condition::Related(..) => false,
-        }
-    }
-
-    /// Whether it has tests that brokers below feature level 3 refuse.
-    pub fn has_extended_tests(&self) -> bool {
-        match self {
-            Condition::All(all) | Condition::Any(all) => all.iter().any(Self::has_extended_tests),
-            Condition::Not(one) | Condition::Related(_, one) => one.has_extended_tests(),
-            Condition::Field(field, Test::Like(_)) => field == "batchOperationKey",
-            Condition::Field(_, test) => test.is_extended(),
         }
     }
 

@@ -11,11 +11,11 @@ pub enum Question {
     Search(Search),
     /// Numbers of rows.
     Count(Count),
-    /// When the index has something new. Nodes of earlier versions refuse it.
+    /// When the index has something new.
     Changes(Changes),
     /// What groups of rows have in common.
     Summarize(Summarize),
-    /// The distribution of timestamps or durations. Nodes of earlier versions refuse it.
+    /// The distribution of timestamps or durations.
     Histogram(HistogramQuery),
 }
 
@@ -84,7 +84,7 @@ pub struct Count {
     /// A field whose highest value in each group is wanted too.
     #[serde(default)]
     pub highest: Option<String>,
-    /// Whether the lowest value of that field is wanted instead. Needs feature level 4.
+    /// Whether the lowest value of that field is wanted instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_lowest: bool,
 }
@@ -120,7 +120,7 @@ pub enum Answer {
     Summarized(Vec<Summary>),
     /// The histogram of each group, in any order.
     Histograms(Histograms),
-    /// One of the above, from an index that is still restoring its history. Needs feature level 5.
+    /// One of the above, from an index that is still restoring its history.
     Incomplete(Box<Answer>),
 }
 

@@ -11,7 +11,7 @@ use futures::{StreamExt, stream};
 use skep_dispatch::{BrokerError, Brokers, Undelivered};
 use skep_protocol::node_message::{JobsFound, NodeAnswer, NodeRefusal};
 use skep_protocol::values::{ActivatedJob, JobBatch};
-use skep_protocol::{Command, FeatureLevel, Key, NodeId, PartitionId, RecordValue};
+use skep_protocol::{Command, Key, NodeId, PartitionId, RecordValue};
 use skep_system::memory::{LARGE_BYTES, Reserved};
 use tokio::time::sleep;
 use tracing::warn;
@@ -148,7 +148,6 @@ pub async fn return_undelivered(brokers: Arc<dyn Brokers>, batch: JobBatch, sinc
         let (partition, command) = failure_of(
             job,
             "The leader changed before the job was sent to its worker",
-            brokers.feature_level(),
         );
         while since.elapsed() < time_limit {
             match brokers.execute(partition, &command).await {
@@ -168,13 +167,13 @@ pub async fn return_undelivered(brokers: Arc<dyn Brokers>, batch: JobBatch, sinc
         .await;
 }
 
-fn failure_of(job: ActivatedJob, reason: &str, level: FeatureLevel) -> (PartitionId, Command) {
-    let command = Undelivered::from(&job).into_command(reason, Duration::ZERO, level);
+fn failure_of(job: ActivatedJob, reason: &str) -> (PartitionId, Command) {
+    let command = Undelivered::from(&job).into_command(reason, Duration::ZERO);
     (PartitionId(command.key.partition() as u32), command)
 }
 
 async fn hand_back(local: &LocalPartitions, activated: ActivatedJob, reason: &str) {
-    let (partition, command) = failure_of(activated, reason, local.partitions.view.feature_level());
+    let (partition, command) = failure_of(activated, reason);
     let key = command.key;
     // A rejection means that the job is no longer activated.
     if let Err(error) = local.execute(partition, command).await {

@@ -130,7 +130,7 @@ impl LocalPartitions {
         // The sender has learned of a higher level before this node. It retries, so that the
         // command follows the barrier in this partition's log.
         let level = self.partitions.view.feature_level();
-        let is_early = command.required_level() > level;
+        let is_early = (command.required_feature()).is_some_and(|it| !level.supports(it));
         if is_early || !self.gate.accepts(partition) {
             return Err(BrokerError::PartitionLeaderMismatch { partition });
         }

@@ -273,7 +273,7 @@ impl Router {
         partition: PartitionId,
         command: &Command,
     ) -> Result<Result<Preview, Rejection>, BrokerError> {
-        feature_gate::check_dry_run(self.view.feature_level(), command)?;
+        feature_gate::check_command(self.view.feature_level(), command)?;
         self.route(self.view.topology().site(), partition, |node| {
             self.dry_run_on(node, partition, command)
         })

@@ -30,7 +30,7 @@ pub(crate) enum Drained {
 impl Drained {
     /// What is known once this activation has got fewer jobs than it wanted.
     pub fn by(activation: &JobBatch) -> Drained {
-        let takes_any = activation.fills_secrets && activation.held.is_empty();
+        let takes_any = activation.held.is_empty();
         match (takes_any, activation.with_lease) {
             (false, _) => Drained::No,
             (true, false) => Drained::Unleased,
@@ -168,7 +168,7 @@ impl JobWaiters {
         let is_valid =
             wanted.max_jobs_to_activate > 0 && wanted.timeout > 0 && !wanted.job_type.is_empty();
         let mut table = self.table();
-        if !is_valid || !wanted.fills_secrets || table.waiters >= JOB_WAITERS_MAX {
+        if !is_valid || table.waiters >= JOB_WAITERS_MAX {
             return Parking::Refused;
         }
         let Some(line) = table.line(&wanted.job_type) else {

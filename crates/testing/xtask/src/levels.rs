@@ -31,7 +31,9 @@ fn compare(mut items: BTreeSet<String>, golden: &str, released: &[usize]) -> Vec
             Ok(level) if (1..=open).contains(&level) => counts[level - 1] += 1,
             _ => problems.push(format!("`{line}` must begin with a level from 1 to {open}")),
         }
-        if !items.remove(item) {
+        // A feature is only a gate, which goes when its level is released.
+        let is_retired = item.starts_with("feature ") && level != open.to_string();
+        if !items.remove(item) && !is_retired {
             problems.push(format!(
                 "the code lacks `{line}`; a released item can only be renamed"
             ));
@@ -62,6 +64,7 @@ mod tests {
             compare(items.into(), golden, &[1]).join("\n")
         };
         assert_eq!(check("1 table A = 1\n2 table B = 2"), "");
+        assert_eq!(check("1 feature C = 1\n2 table A = 1\n2 table B = 2"), "");
         assert!(check("1 table A = 1").contains("add `2 table B = 2`"));
         assert!(check("1 table A = 1\n1 table B = 2").contains("level 1 was released"));
         assert!(check("1 table A = 3\n2 table B = 2").contains("lacks `1 table A = 3`"));

@@ -269,3 +269,22 @@ async fn cached_token_is_refused_once_it_has_expired() {
         .await
         .unwrap();
 }
+
+#[tokio::test]
+async fn short_rsa_key_and_unnamed_caller_are_refused() {
+    let key = Key::new("a");
+    let modulus = BASE64_URL_SAFE_NO_PAD.encode([0xff; 1024 / 8]);
+    let short = json!({"kty": "RSA", "kid": "short", "n": modulus, "e": "AQAB"});
+    let keys = Arc::new(Mutex::new(json!({"keys": [key.public(), short]})));
+    let issuer = provider(keys).await;
+    let authenticator = authenticator(&issuer).await;
+    let mut claims = claims(&issuer);
+    let [header, payload] = [&json!({"alg": "RS256", "kid": "short"}), &claims]
+        .map(|part| BASE64_URL_SAFE_NO_PAD.encode(part.to_string()));
+    let token = format!("Bearer {header}.{payload}.{modulus}");
+    assert_eq!(awaited(&authenticator, &token).await, Err(Denied::WeakKey));
+    assert_eq!(awaited(&authenticator, &key.sign(&claims)).await, Ok(()));
+    claims["sub"] = Value::Null;
+    let unnamed = key.sign(&claims);
+    assert_eq!(awaited(&authenticator, &unnamed).await, Err(Denied::Claim));
+}

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use skep_dispatch::{BrokerError, Undelivered};
 use skep_protocol::values::JobBatch;
-use skep_protocol::{Feature, JobBatchIntent, PartitionId, RecordValue, ResponseResult};
+use skep_protocol::{JobBatchIntent, PartitionId, RecordValue, ResponseResult};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -86,11 +86,7 @@ pub async fn activate_on(
     wanted: JobBatch,
 ) -> Result<Activated, NotActivated> {
     let wanted = JobBatch {
-        // Earlier releases have no jobs with secrets.
-        fills_secrets: gateway
-            .brokers
-            .feature_level()
-            .supports(Feature::JobSecrets),
+        fills_secrets: true,
         ..wanted
     };
     let (command, caller) = (worker.scope.activate(wanted), worker.caller.clone());

@@ -109,7 +109,6 @@ async fn until_applied(
                 | BrokerError::ConnectionLost { .. }
                 | BrokerError::ResourceExhausted { .. },
             ) => {}
-            // A broker of an earlier release cannot tell.
             Ok(Err(_)) | Err(_) => return,
         }
         sleep(backoff.advance()).await;

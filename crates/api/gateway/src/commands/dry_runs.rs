@@ -1,8 +1,6 @@
 //! Dry runs: what a command would do, as the engine says.
 //!
-//! **Invariant**: no broker ever executes a dry run. It is a request of its own kind, which a
-//! broker of an earlier release refuses as unknown, and none is sent while such a broker is
-//! a member.
+//! **Invariant**: no broker ever executes a dry run. It is a request of its own kind.
 
 use skep_dispatch::{BrokerError, Brokers};
 use skep_protocol::preview::Preview;

@@ -32,8 +32,7 @@ pub struct Corrections {
     pub priority: Option<i64>,
 }
 
-/// Checks a result. One that decides nothing is `None`, so that brokers of earlier releases can
-/// read the command.
+/// Checks a result. One that decides nothing is `None`.
 pub fn checked(given: Given) -> Result<Option<Box<JobResult>>, Failure> {
     let is_ad_hoc = match given.kind.as_deref() {
         None | Some("" | "userTask") => false,

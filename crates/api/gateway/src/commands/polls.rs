@@ -338,7 +338,7 @@ pub fn too_large(bytes_max: usize) -> String {
 /// Makes jobs activatable again, with the same number of retries as before.
 pub async fn hand_back(gateway: &Gateway, jobs: Vec<Undelivered>, reason: &str, pause: Duration) {
     let hand_back = |undelivered: Undelivered| async move {
-        let command = undelivered.into_command(reason, pause, gateway.brokers.feature_level());
+        let command = undelivered.into_command(reason, pause);
         let deadline = Instant::now() + gateway.config.request_timeout;
         if let Err(failure) = gateway.on_entity(&command, deadline).await {
             warn!(job_key = command.key.0, %failure, "hand back a job; it stays locked until its timeout");

@@ -4,8 +4,7 @@ use skep_dispatch::QueryError;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{BatchOperationType, Deployment, DeploymentResource, ResourceDeletion};
 use skep_protocol::{
-    Command, DeploymentIntent, Feature, Key, RecordValue, RejectionType, ResourceDeletionIntent,
-    Tenant,
+    Command, DeploymentIntent, Key, RecordValue, RejectionType, ResourceDeletionIntent, Tenant,
 };
 use skep_query::{Answer, Condition, Entity, Question, Search};
 use tokio::time::timeout_at;
@@ -58,10 +57,7 @@ pub async fn delete(
 ) -> Result<Option<(i64, BatchOperationType)>, Failure> {
     let mut deletion = ResourceDeletion {
         resource_key: key,
-        can_drain: gateway
-            .brokers
-            .feature_level()
-            .supports(Feature::DrainingDeletion),
+        can_drain: true,
         ..ResourceDeletion::default()
     };
     if and_history {

@@ -6,7 +6,7 @@ use skep_dispatch::{BrokerError, Brokers};
 use skep_identity::Directory;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::Identity;
-use skep_protocol::{Feature, IdentityIntent, PartitionId, RejectionType};
+use skep_protocol::{IdentityIntent, PartitionId};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::failure::Failure;
@@ -86,8 +86,6 @@ pub async fn ask(
     partition: PartitionId,
     query: Identity,
 ) -> Result<Identity, Failure> {
-    let may_be_older =
-        query.head.version == 0 && !brokers.feature_level().supports(Feature::Identity);
     let answer = timeout(
         DIRECTORY_AGE_MAX,
         brokers.dry_run(partition, &query.into_query()),
@@ -95,16 +93,6 @@ pub async fn ask(
     .await;
     match answer.unwrap_or(Err(BrokerError::Timeout))? {
         Ok(preview) => Ok(*preview.identity.ok_or(Failure::StaleDirectory)?),
-        // A broker of an earlier release stores no directory.
-        Err(rejection)
-            if may_be_older
-                && !matches!(
-                    rejection.rejection_type,
-                    RejectionType::InvalidState | RejectionType::Forbidden
-                ) =>
-        {
-            Ok(Identity::default())
-        }
         Err(rejection) => Err(Failure::Rejected {
             intent: IdentityIntent::Fetch.into(),
             rejection,

@@ -5,7 +5,7 @@ use skep_dispatch::Brokers;
 use skep_identity::{Directory, Drift, Entry, Initialization, Kind};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{Identity, IdentityHead};
-use skep_protocol::{Command, Feature, IdentityIntent, Key};
+use skep_protocol::{Command, IdentityIntent, Key};
 use tokio::time::Instant;
 use tracing::{debug, warn};
 
@@ -41,9 +41,7 @@ impl Initial {
         if pending.is_empty() {
             self.complete = Some(stored.head.clone());
         }
-        if !brokers.feature_level().supports(Feature::Identity)
-            || !brokers.topology().has_leader(DEPLOYMENT_PARTITION)
-        {
+        if !brokers.topology().has_leader(DEPLOYMENT_PARTITION) {
             return false;
         }
         let mut done = 0;
@@ -79,8 +77,8 @@ impl Initial {
         }
     }
 
-    /// The directory that requests are checked against. Until anything is stored, as below feature
-    /// level 3, that is the configured one.
+    /// The directory that requests are checked against. Until anything is stored, that is the
+    /// configured one.
     pub fn shown(&self, stored: &Directory) -> Directory {
         let (mut directory, mut done, mut key) = (stored.clone(), 0, 0);
         let mut keys = || {
@@ -123,8 +121,7 @@ impl Initial {
     fn command(&self, entries: &[Entry]) -> Identity {
         let external = &self.config.external;
         let mut command = external.command(entries[0].clone());
-        let is_alike =
-            |entry: &&Entry| external.users.contains(&entry.owner_id) == command.external_users;
+        let is_alike = |entry: &&Entry| external.has_user_of(entry) == command.external_users;
         (command.entries, _) = first_page(entries.iter().take_while(is_alike));
         command
     }

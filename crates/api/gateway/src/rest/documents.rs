@@ -7,8 +7,7 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use futures::TryStreamExt;
 use serde_json::{Value, json};
-use skep_dispatch::feature_gate;
-use skep_protocol::{Feature, RejectionType};
+use skep_protocol::RejectionType;
 use skep_query::shown_instant;
 use tracing::warn;
 
@@ -17,7 +16,6 @@ use super::asked::{Answer, Asked};
 use super::older::Older;
 use super::problem::Problem;
 use super::shape::Schemas;
-use crate::failure::Failure;
 use crate::stored_documents::{Documents, Download, Head, StoreError};
 
 /// The only store.
@@ -72,16 +70,14 @@ impl From<StoreError> for Problem {
         let detail = error.to_string();
         let (status, title) = match error {
             StoreError::Cluster(failure) => return failure.into(),
-            StoreError::NoDirectory | StoreError::NoTenant => return Problem::forbidden(detail),
+            StoreError::NoTenant => return Problem::forbidden(detail),
             StoreError::OtherHash(_) | StoreError::HashRequired | StoreError::SeveralTenants => {
                 return Problem::invalid_argument(detail);
             }
-            StoreError::TooLarge { .. } => {
+            StoreError::TooLarge(_) => {
                 return Problem::of_http(StatusCode::PAYLOAD_TOO_LARGE, detail);
             }
-            StoreError::UnknownLevel => (StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE"),
             StoreError::NotFound(_) => (StatusCode::NOT_FOUND, "NOT_FOUND"),
-            StoreError::Exists(_) => (StatusCode::CONFLICT, "ALREADY_EXISTS"),
             StoreError::Damaged { .. } | StoreError::Disk { .. } => {
                 (StatusCode::INTERNAL_SERVER_ERROR, "INTERNAL")
             }
@@ -108,14 +104,8 @@ fn documents(asked: &Asked) -> Result<Documents, Problem> {
     Ok(asked.documents.on_behalf_of(asked.actor(), tenants))
 }
 
-/// The same for an upload, which must not silently lose the tenant that it names.
+/// The same in the one tenant that gets an upload.
 fn destination(asked: &Asked) -> Result<Documents, Problem> {
-    if asked.query("tenantId").is_some() {
-        let level = asked.gateway.brokers.feature_level();
-        let feature = || "A document with a tenantId".to_owned();
-        feature_gate::require(level, Feature::TenantDocuments.level(), feature)
-            .map_err(Failure::from)?;
-    }
     Ok(documents(asked)?.for_upload()?)
 }
 
@@ -229,6 +219,6 @@ pub async fn delete(asked: Asked, (): ()) -> Result<(), Problem> {
 /// Refuses to make a link.
 pub async fn link(asked: Asked, (): ()) -> Result<(), Problem> {
     let detail = "The store has no links. GET /v2/documents/{documentId} answers the document";
-    documents(&asked)?.are_replicated().await?;
+    documents(&asked)?;
     Err(Problem::invalid_argument(detail))
 }

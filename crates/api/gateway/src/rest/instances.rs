@@ -95,7 +95,7 @@ pub async fn create(asked: Asked, new: NewInstance) -> Result<Json<CreatedInstan
     let terms = terms.in_tenant(tenant.clone());
     let (awaited, gateway) = (new.await_completion, &asked.gateway);
     let mut creation = creation(new)?;
-    creation.trace_parent = trace_context::for_command(gateway, &asked.headers);
+    creation.trace_parent = trace_context::read(&asked.headers);
     if !awaited {
         let created = instances::create(gateway, creation, terms).await?;
         return Ok(Json(CreatedInstance {

@@ -1,7 +1,7 @@
 //! Requests about single jobs.
 
+use skep_protocol::JobIntent;
 use skep_protocol::values::{Job, job_attributes};
-use skep_protocol::{Feature, JobIntent};
 
 use super::asked::Asked;
 use super::problem::Problem;
@@ -161,30 +161,12 @@ pub async fn throw_error(asked: Asked, sent: JobError) -> Result<(), Problem> {
     Ok(change(&asked.gateway, key, intent, job, asked.terms()).await?)
 }
 
-/// Changes a job: all attributes or none. Brokers of earlier releases have a command for the retries
-/// and one for the timeout.
+/// Changes a job: all attributes or none.
 pub async fn update(asked: Asked, sent: JobUpdate) -> Result<(), Problem> {
     let terms = asked.referred(sent.operation_reference)?;
     let mut job = changed(sent.changeset.unwrap_or_default())?;
-    // The first release has only the commands for single attributes.
-    let intent = match &job.changed_attributes[..] {
-        _ if asked
-            .gateway
-            .brokers
-            .feature_level()
-            .supports(Feature::FullerRecords) =>
-        {
-            JobIntent::Update
-        }
-        [one] if one == job_attributes::RETRIES => JobIntent::UpdateRetries,
-        [one] if one == job_attributes::TIMEOUT => JobIntent::UpdateTimeout,
-        _ => JobIntent::Update,
-    };
-    if intent != JobIntent::Update {
-        job.changed_attributes.clear();
-    }
     job.lease_token = sent.job_lease_token.unwrap_or_default();
-    Ok(change(&asked.gateway, asked.key()?, intent, job, terms).await?)
+    Ok(change(&asked.gateway, asked.key()?, JobIntent::Update, job, terms).await?)
 }
 
 /// The attributes that change, and their values.

@@ -8,9 +8,8 @@
 //!   A stream ends when its caller's rights change.
 //! - A client gets at most one event in [`CHANGES_PAUSE`], however much happens.
 //!
-//! A broker that cannot say when its index moves, such as one of an earlier release, may have
-//! something new at any time: then clients are told to look again every [`CHANGES_GUESS`], without
-//! an age.
+//! A broker that cannot say when its index moves may have something new at any time: then clients
+//! are told to look again every [`CHANGES_GUESS`], without an age.
 
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError, Weak};

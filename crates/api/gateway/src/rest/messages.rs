@@ -64,7 +64,7 @@ pub async fn publish(asked: Asked, sent: NewMessage) -> Result<Json<PublishedMes
         time_to_live: sent.time_to_live,
         variables: sent.variables.text(),
         business_id: sent.business_id.unwrap_or_default(),
-        trace_parent: trace_context::for_command(&asked.gateway, &asked.headers),
+        trace_parent: trace_context::read(&asked.headers),
         ..Message::default()
     };
     let key = messages::publish(&asked.gateway, message, terms).await?;
@@ -89,7 +89,7 @@ pub async fn correlate(
         correlation_key: sent.correlation_key.unwrap_or_default(),
         variables: sent.variables.text(),
         business_id: sent.business_id.unwrap_or_default(),
-        trace_parent: trace_context::for_command(&asked.gateway, &asked.headers),
+        trace_parent: trace_context::read(&asked.headers),
         ..MessageCorrelation::default()
     };
     let correlated = messages::correlate(&asked.gateway, message, terms).await?;

@@ -38,7 +38,7 @@ pub async fn create(
         &request,
         request.get_ref().operation_reference,
     );
-    let trace_parent = trace_context::for_command(gateway, request.metadata().as_ref());
+    let trace_parent = trace_context::read(request.metadata().as_ref());
     let request = request.into_inner();
     let tenant = enter_tenant(gateway, caller, "CreateProcessInstance", &request.tenant_id)?;
     let terms = terms.in_tenant(tenant.clone());
@@ -65,7 +65,7 @@ pub async fn create_with_result(
         _ => gateway.config.request_timeout,
     };
     let deadline = deadline::deadline(request.metadata(), timeout);
-    let trace_parent = trace_context::for_command(gateway, request.metadata().as_ref());
+    let trace_parent = trace_context::read(request.metadata().as_ref());
     let CreateProcessInstanceWithResultRequest {
         request,
         fetch_variables,

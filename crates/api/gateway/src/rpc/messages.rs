@@ -15,7 +15,7 @@ pub async fn publish(
     request: Request<PublishMessageRequest>,
 ) -> Result<PublishMessageResponse, Status> {
     let terms = terms(gateway, caller, &request, None);
-    let trace_parent = trace_context::for_command(gateway, request.metadata().as_ref());
+    let trace_parent = trace_context::read(request.metadata().as_ref());
     let request = request.into_inner();
     let tenant = enter_tenant(gateway, caller, "PublishMessage", &request.tenant_id)?;
     let terms = terms.in_tenant(tenant.clone());

@@ -20,10 +20,10 @@ use futures::stream::FuturesUnordered;
 use futures::{FutureExt, Stream, StreamExt};
 use prost::Message as _;
 use skep_dispatch::JobsAvailable;
+use skep_protocol::PartitionId;
 use skep_protocol::access::JobScope;
 use skep_protocol::node_message::JobWait;
 use skep_protocol::values::{HeldJob, JobBatch};
-use skep_protocol::{Feature, PartitionId};
 use skep_system::memory::Reservation;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{Notify, broadcast, mpsc};
@@ -487,12 +487,6 @@ impl Pusher {
             self.registration.timeout,
             &self.gateway.config.capacity.memory,
         );
-        // Brokers of earlier releases cannot report when a job has finished.
-        let is_tracked = self
-            .gateway
-            .brokers
-            .feature_level()
-            .supports(Feature::HeldJobs);
         for activated in batch.jobs {
             let key = activated.key;
             let job = ActivatedJob::new(activated);
@@ -500,7 +494,7 @@ impl Pusher {
                 oversize.push(job.undelivered());
                 continue;
             }
-            match self.clients(|all| all.push(job, timeout, is_tracked, pool)) {
+            match self.clients(|all| all.push(job, timeout, pool)) {
                 Pushed::Sent => {}
                 Pushed::Duplicate if timeout <= DUPLICATE_RETURN_TIMEOUT_MS => {}
                 Pushed::Duplicate | Pushed::NoRoom => unwanted.push(key),

@@ -14,9 +14,6 @@ pub enum StoreError {
     /// There is none with this id, or it has expired.
     #[error("There is no document with the id '{0}'")]
     NotFound(String),
-    /// The id is taken.
-    #[error("There is a document with the id '{0}'; its content cannot be replaced")]
-    Exists(String),
     /// Its file or its content is damaged.
     #[error("The document '{id}' is damaged: {what}. Upload it again under another id")]
     Damaged {
@@ -54,23 +51,8 @@ pub enum StoreError {
     )]
     SeveralTenants,
     /// The content exceeds the size limit.
-    #[error("Expected a document of at most {limit} bytes ({setting})")]
-    TooLarge {
-        /// The limit.
-        limit: u64,
-        /// The setting that it comes from.
-        setting: &'static str,
-    },
-    /// Documents are not replicated yet, and no directory is configured.
-    #[error(
-        "The cluster stores no documents until all brokers are upgraded. Finish the upgrade, or set zeebe.broker.documents.directory to a directory that all gateways share"
-    )]
-    NoDirectory,
-    /// The gateway cannot tell yet where documents are.
-    #[error(
-        "Documents are unavailable until the gateway knows the cluster's feature level; try again when all brokers are running and upgraded"
-    )]
-    UnknownLevel,
+    #[error("Expected a document of at most {0} bytes (documents.maxSize)")]
+    TooLarge(u64),
     /// The partition has rejected a command.
     #[error("{}", .0.reason)]
     Rejected(Rejection),

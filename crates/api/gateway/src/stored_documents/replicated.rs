@@ -14,11 +14,11 @@ use futures::{StreamExt, stream};
 use skep_dispatch::{BrokerError, Brokers};
 use skep_protocol::values::{DOCUMENT_TRANSFER_BYTES, StoredDocument};
 use skep_protocol::{Actor, Command, DocumentIntent, Key, PartitionId, RecordValue, Tenant};
+use skep_system::clock::now_ms;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::directory::now;
 use super::error::StoreError;
 use crate::failure::Failure;
 use crate::limits::{
@@ -152,7 +152,7 @@ impl Replicated {
     /// Begins an upload to the partition of this id.
     pub async fn begin(&self, id: &str) -> Result<Transfer, StoreError> {
         // The time comes first so that the store appends new content and rarely rewrites old.
-        let upload_id = format!("{:012x}{:032x}", now(), rand::random::<u128>());
+        let upload_id = format!("{:012x}{:032x}", now_ms(), rand::random::<u128>());
         Ok(Transfer {
             partition: self.partition(id).await?,
             replicated: self.clone(),

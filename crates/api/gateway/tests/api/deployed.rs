@@ -88,37 +88,3 @@ async fn creation_waits_for_a_leader_before_reporting_not_found() {
     let asked: Vec<u32> = brokers.seen().iter().map(|(on, _)| on.0).collect();
     assert_eq!(asked, [1, 2, 1, 1, 1]);
 }
-
-#[tokio::test]
-async fn newer_models_wait_until_all_brokers_can_read_them() {
-    let brokers = Fake::new(1, |_, command| {
-        event(key(1, 9), DeploymentIntent::Created, command.value.clone())
-    });
-    brokers.set_feature_level(skep_protocol::FeatureLevel::V1);
-    let mut client = start(brokers.clone()).await.client;
-    let mut deploy = async |name: &str, content: &str| {
-        let resource = Resource {
-            name: name.to_owned(),
-            content: content.into(),
-        };
-        let request = DeployResourceRequest {
-            resources: vec![resource],
-            tenant_id: String::new(),
-        };
-        client.deploy_resource(request).await
-    };
-    let refused = deploy("agent.bpmn", "<adHocSubProcess/>")
-        .await
-        .unwrap_err();
-    assert_eq!(refused.code(), Code::Unavailable);
-    let named = ["agent.bpmn", "adHocSubProcess", "feature level 2"];
-    assert!(
-        named.iter().all(|name| refused.message().contains(name)),
-        "{}",
-        refused.message()
-    );
-    let refused = deploy("robot.rpa", "{}").await.unwrap_err();
-    assert!(refused.message().contains("no model or form"));
-    deploy("agent.bpmn", "<process/>").await.unwrap();
-    assert_eq!(brokers.seen().len(), 1, "only what all can read is sent");
-}

@@ -37,7 +37,6 @@ struct State {
     down: Vec<u32>,
     /// What was sent to a partition while it was down.
     undelivered: Vec<(u32, Envelope)>,
-    is_old: bool,
     /// One of these is executed after each read, from the end.
     meanwhile: Vec<Command>,
     pages_read: usize,
@@ -163,10 +162,7 @@ impl Cluster {
 
 impl Brokers for Cluster {
     fn feature_level(&self) -> FeatureLevel {
-        match self.state().is_old {
-            true => FeatureLevel::V2,
-            false => FeatureLevel::LATEST,
-        }
+        FeatureLevel::LATEST
     }
 
     fn execute<'a>(
@@ -185,9 +181,6 @@ impl Brokers for Cluster {
         let mut state = self.state();
         if state.down.contains(&partition.0) {
             return futures::future::pending().boxed();
-        }
-        if state.is_old {
-            return ready(Ok(Err(Rejection::invalid_argument("no dry run")))).boxed();
         }
         let (engine, overlay) = &mut state.partitions[partition.0 as usize - 1];
         let tried = engine
@@ -367,17 +360,14 @@ async fn copy_that_no_partition_confirms_expires() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn initialization_holds_over_an_upgrade_and_a_purge() {
+async fn initialization_holds_over_an_outage_and_a_purge() {
     let (cluster, feed) = Cluster::new(vec![group("configured")]);
     let is_shown = async || feed.refresh().await.unwrap().contains(&group("configured"));
-    cluster.state().is_old = true;
     cluster.state().down = vec![1, 2];
     assert!(feed.refresh().await.is_err());
     cluster.state().down.clear();
     assert!(is_shown().await);
-    assert_eq!(cluster.state().stored(), Directory::default());
 
-    cluster.state().is_old = false;
     let deadline = Instant::now() + Duration::from_secs(15);
     feed.apply(Delete, Identity::of(group("configured")), None, deadline)
         .await

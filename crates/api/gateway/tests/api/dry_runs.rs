@@ -132,28 +132,6 @@ async fn rejection_is_that_of_the_command_itself() {
 }
 
 #[tokio::test]
-async fn no_dry_run_is_sent_while_an_older_broker_is_connected() {
-    for (method, path, body, _) in repairs() {
-        let rest = Rest::echoing().await;
-        rest.brokers
-            .set_feature_level(skep_protocol::FeatureLevel::V1);
-        let answer = rest
-            .call(method, &format!("/v2/{path}?dryRun=true"), body)
-            .await;
-        assert_eq!(answer.status, 503, "{path}: {:?}", answer.body);
-        assert!(
-            answer.detail().contains("feature level 2"),
-            "{}",
-            answer.detail()
-        );
-        assert_eq!(
-            (rest.brokers.seen(), rest.brokers.tried()),
-            (vec![], vec![])
-        );
-    }
-}
-
-#[tokio::test]
 async fn dry_run_in_a_body_executes_nothing() {
     for (method, path, body, _) in repairs() {
         let rest = Rest::echoing().await;

@@ -85,13 +85,6 @@ async fn result_that_cannot_be_read_is_refused() {
         assert!(answer.detail().contains(named), "{}", answer.detail());
     }
     assert!(rest.brokers.seen().is_empty());
-
-    // Brokers of the first release would complete the job as if nothing had been decided.
-    rest.brokers
-        .set_feature_level(skep_protocol::FeatureLevel::V1);
-    let body = r#"{"result": {"denied": true}}"#;
-    assert_eq!(rest.call("POST", &path, body).await.status, 503);
-    assert_eq!(rest.call("POST", &path, "{}").await.status, 204);
 }
 
 #[tokio::test]

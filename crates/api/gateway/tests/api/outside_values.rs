@@ -1,6 +1,6 @@
 //! Cluster variables, expressions and secrets over the REST API.
 
-use serde_json::{Value, json};
+use serde_json::json;
 use skep_gateway::{GatewayConfig, SecretStore};
 use skep_protocol::values::{ActivatedJob, Expression, Job, JobBatch, SecretPlace};
 use skep_protocol::{
@@ -190,22 +190,4 @@ async fn expression_is_evaluated_where_its_scope_is() {
         panic!("an expression is evaluated");
     };
     assert_eq!((partition.0, asked.scope_key), (2, scope));
-}
-
-#[tokio::test]
-async fn expression_is_evaluated_during_an_upgrade_too() {
-    let rest = Rest::echoing().await;
-    rest.brokers
-        .set_feature_level(skep_protocol::FeatureLevel::V1);
-    let path = "/v2/expression/evaluation";
-    let result = async |expression: &str| {
-        let body = json!({"expression": expression, "variables": {"a": {"b": [2]}}});
-        rest.call("POST", path, &body.to_string()).await.body
-    };
-    assert_eq!(result("=1 + a.b[1]").await["result"], 3);
-    assert_eq!(result("1 + 2").await["result"], "1 + 2");
-    let missing = result("=x").await;
-    assert_eq!(missing["result"], Value::Null);
-    assert_eq!(missing["warnings"].as_array().map(Vec::len), Some(1));
-    assert_eq!(result("=1 +").await["status"], 400);
 }

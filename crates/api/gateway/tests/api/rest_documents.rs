@@ -6,9 +6,8 @@ mod cluster;
 mod import;
 mod transfers;
 
-use serde_json::{Value, json};
+use serde_json::json;
 use skep_gateway::GatewayConfig;
-use skep_protocol::FeatureLevel;
 use skep_state::Op;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -19,7 +18,7 @@ use crate::support::rest::{Answer, Rest};
 const KIND: &str = "multipart/form-data; boundary=b";
 
 async fn start() -> (Rest, Cluster) {
-    let cluster = Cluster::new(FeatureLevel::LATEST);
+    let cluster = Cluster::new();
     (cluster.serve(GatewayConfig::default()).await, cluster)
 }
 
@@ -95,7 +94,7 @@ async fn uploaded_document_is_read_back_and_deleted() {
 async fn chosen_id_is_taken_once_and_is_no_path() {
     let directory = tempfile::tempdir().unwrap();
     let config = with_directory(Some(&directory.path().join("documents")));
-    let rest = Cluster::new(FeatureLevel::V2).serve(config).await;
+    let rest = Cluster::new().serve(config).await;
     let body = part("name=\"file\"", "text/plain", "x") + "--b--";
     let path = "/v2/documents?documentId=..%2F..%2Fa";
     assert_eq!(rest.call_as(KIND, "POST", path, &body).await.status, 201);
@@ -106,7 +105,7 @@ async fn chosen_id_is_taken_once_and_is_no_path() {
             .status,
         200
     );
-    assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 1);
+    assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 0);
 }
 
 #[tokio::test]
@@ -142,19 +141,6 @@ async fn bad_document_of_several_is_named_and_the_others_are_stored() {
             .status,
         400
     );
-}
-
-#[tokio::test]
-async fn documents_need_a_directory_until_the_upgrade() {
-    let rest = Cluster::new(FeatureLevel::V2)
-        .serve(with_directory(None))
-        .await;
-    let answer = rest.call("GET", "/v2/documents/a", "").await;
-    assert_eq!(
-        (answer.status, &answer.body["title"]),
-        (403, &Value::from("Forbidden"))
-    );
-    assert!(answer.detail().contains("zeebe.broker.documents.directory"));
 }
 
 #[tokio::test]
@@ -250,7 +236,7 @@ async fn form_cannot_fill_the_memory() {
         max_message_size: 64 << 10,
         ..GatewayConfig::default()
     };
-    let rest = Cluster::new(FeatureLevel::LATEST).serve(config).await;
+    let rest = Cluster::new().serve(config).await;
     let long = "x".repeat(65 << 10);
     for (parts, detail) in [
         (part("name=files", &long, ""), "bytes of headers"),

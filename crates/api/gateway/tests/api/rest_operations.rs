@@ -187,48 +187,6 @@ async fn history_is_deleted_only_if_there_is_some() {
 }
 
 #[tokio::test]
-async fn new_commands_wait_until_all_brokers_know_them() {
-    let rest = Rest::echoing().await;
-    rest.brokers
-        .set_feature_level(skep_protocol::FeatureLevel::V1);
-    for (method, path, body) in [
-        ("POST", "messages/correlation", r#"{"name": "m"}"#),
-        ("PUT", "clock", r#"{"timestamp": 1}"#),
-        (
-            "POST",
-            "jobs/activation",
-            r#"{"type": "t", "timeout": 1, "maxJobsToActivate": 1, "withLease": true}"#,
-        ),
-        ("POST", "process-instances/cancellation", FIND_P),
-        ("POST", "process-instances/2251799813685249/suspension", ""),
-        (
-            "POST",
-            "process-instances/2251799813685249/modification",
-            r#"{"terminateInstructions": [{"elementId": "a"}]}"#,
-        ),
-        (
-            "POST",
-            "process-instances",
-            r#"{"processDefinitionId": "p", "tags": ["a"]}"#,
-        ),
-    ] {
-        let answer = rest.call(method, &format!("/v2/{path}"), body).await;
-        assert_eq!(
-            (answer.status, &answer.body["title"]),
-            (503, &json!("UNAVAILABLE")),
-            "{path}"
-        );
-    }
-    assert_eq!(rest.brokers.seen(), []);
-    let old = rest.call(
-        "POST",
-        "/v2/process-instances",
-        r#"{"processDefinitionId": "p"}"#,
-    );
-    assert_eq!(old.await.status, 200);
-}
-
-#[tokio::test]
 async fn instance_with_a_business_id_has_its_partition() {
     let rest = Rest::start(Fake::new(3, |_, command| echo(command))).await;
     let body = json!({

@@ -306,7 +306,7 @@ async fn who_signs_in_at_the_provider_may_use_the_api() {
         let me = browser
             .call(&rest, "GET", "/v2/authentication/me", "")
             .await;
-        assert!(me.1.contains("\"username\":\"maya\""), "{}", me.1);
+        assert!(me.1.contains("\"username\":\"7\""), "{}", me.1);
         let names: Vec<&String> = browser.cookies.iter().map(|(name, _)| name).collect();
         assert_eq!(names, ["skep-session"], "the attempt is forgotten");
     }

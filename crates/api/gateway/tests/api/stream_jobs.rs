@@ -357,15 +357,3 @@ async fn reopened_stream_continues_with_the_backlog() {
     let jobs = client.stream_activated_jobs(request()).await.unwrap();
     jobs.into_inner().message().await.unwrap().unwrap();
 }
-
-#[tokio::test]
-async fn stream_needs_no_status_checks_below_level_4() {
-    let (brokers, _) = backlog(HeldStatus::Active);
-    brokers.set_feature_level(skep_protocol::FeatureLevel::V3);
-    let mut client = start(brokers.clone()).await.client;
-    let mut jobs = client.stream_activated_jobs(request()).await.unwrap();
-    brokers.announce("pay");
-    for _ in 0..100 {
-        jobs.get_mut().message().await.unwrap().unwrap();
-    }
-}

@@ -1,25 +1,20 @@
 //! A caller's trace context in commands.
 
-use skep_protocol::{FeatureLevel, RecordValue};
+use skep_protocol::RecordValue;
 
 use crate::support::rest::Rest;
 
 const PARENT: &str = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
 #[tokio::test]
-async fn context_is_sent_only_if_valid_and_understood() {
+async fn context_is_sent_only_if_valid() {
     let rest = Rest::echoing().await;
     let requests = [
         ("/v2/process-instances", r#"{"processDefinitionId":"p"}"#),
         ("/v2/messages/publication", r#"{"name":"m"}"#),
         ("/v2/messages/correlation", r#"{"name":"m"}"#),
     ];
-    for (level, header, expected) in [
-        (FeatureLevel::V4, PARENT, Some(PARENT)),
-        (FeatureLevel::V4, &PARENT[1..], None),
-        (FeatureLevel::V3, PARENT, None),
-    ] {
-        rest.brokers.set_feature_level(level);
+    for (header, expected) in [(PARENT, Some(PARENT)), (&PARENT[1..], None)] {
         for (path, body) in requests {
             let headers = format!("traceparent: {header}");
             let answer = rest.call_with(&headers, "POST", path, body).await;

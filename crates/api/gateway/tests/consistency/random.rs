@@ -81,6 +81,7 @@ fn batch(world: &World, process: &Process, kind: &str, mask: u8, choices: [Index
         let mapping: Json = process.elements[1..]
             .iter()
             .map(|one| pair(&one.id, &one.id))
+            .chain(process.flows.iter().map(|one| pair(&one.id, &one.id)))
             .collect();
         body["migrationPlan"] =
             json!({"targetProcessDefinitionKey": target, "mappingInstructions": mapping});

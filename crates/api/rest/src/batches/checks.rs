@@ -1,12 +1,9 @@
 //! Refuses a batch operation that would report success with a wrong result.
 
 mod competing_timers;
-mod mixed_cluster;
 
-use axum::http::StatusCode;
 use skep_gateway::rest::asked::Asked;
 use skep_gateway::rest::problem::Problem;
-use skep_protocol::Feature;
 use skep_protocol::values::{BatchOperationCreation, TimerAction};
 use skep_query::json::HIDDEN_VALUE;
 use skep_query::{Condition, Entity, Pattern, Test};
@@ -17,37 +14,16 @@ pub async fn check(
     filter: &Condition,
     creation: &BatchOperationCreation,
 ) -> Result<(), Problem> {
-    let (kind, moves) = (creation.batch_operation_type(), &creation.move_instructions);
-    let level = asked.gateway.brokers.supported_level();
-    if !level.supports(Feature::BatchOperations) {
-        // The feature gate refuses every batch operation.
-        return Ok(());
-    }
-    if filter.names("phase") {
-        asked.indexes().require_waits()?;
-    }
     if let Some(update) = &creation.timer_update
         && update.action() == TimerAction::Trigger
     {
         competing_timers::refuse(&asked.indexes(), filter).await?;
     }
-    let is_mixed = !level.supports(Feature::CheckedBatchOperations);
-    refuse_hidden(asked, filter, is_mixed).await?;
-    if is_mixed && let Some(reason) = mixed_cluster::obstacle(asked, filter, kind, moves).await? {
-        let detail = format!(
-            "The cluster has a broker of an earlier release, which {reason}. Nothing was changed. Try again when all brokers are upgraded."
-        );
-        return Err(Problem::new(
-            StatusCode::SERVICE_UNAVAILABLE,
-            "UNAVAILABLE",
-            detail,
-        ));
-    }
-    Ok(())
+    refuse_hidden(asked, filter).await
 }
 
 /// The index knows which variables are hidden; a standalone gateway does not have that setting.
-async fn refuse_hidden(asked: &Asked, filter: &Condition, is_mixed: bool) -> Result<(), Problem> {
+async fn refuse_hidden(asked: &Asked, filter: &Condition) -> Result<(), Problem> {
     // The path `*` means all variables whose values are known.
     let any_name = Condition::Field("name".to_owned(), Test::ILike(Pattern::new("*")));
     let names = value_tests(filter).into_iter().map(|(name, _)| name);
@@ -55,10 +31,9 @@ async fn refuse_hidden(asked: &Asked, filter: &Condition, is_mixed: bool) -> Res
     if names.is_empty() {
         return Ok(());
     }
-    let mut hidden = Condition::is("value", HIDDEN_VALUE).and(Condition::Any(names));
-    if !is_mixed {
-        hidden = hidden.and(!Condition::is("isHidden", 0));
-    }
+    let hidden = Condition::is("value", HIDDEN_VALUE)
+        .and(Condition::Any(names))
+        .and(!Condition::is("isHidden", 0));
     match asked
         .indexes()
         .some(Entity::Variable, hidden, 1)

@@ -6,7 +6,7 @@ use skep_gateway::rest::asked::{Asked, Created, Json};
 use skep_gateway::rest::problem::Problem;
 use skep_identity::{Entry, Kind, validate};
 use skep_protocol::IdentityIntent::{self, Create, Delete, SetUp, Update};
-use skep_protocol::{Feature, RejectionType};
+use skep_protocol::RejectionType;
 
 use super::bodies::{AuthorizationRequest, Body, User, UserRequest};
 use super::{check_enabled, directory, names};
@@ -86,13 +86,7 @@ async fn write(
     intent: IdentityIntent,
     (mut entry, password): (Entry, Option<String>),
 ) -> Result<Entry, Problem> {
-    if intent != Update
-        || !asked
-            .gateway
-            .brokers
-            .feature_level()
-            .supports(Feature::FullerRecords)
-    {
+    if intent != Update {
         (entry.clears_name, entry.clears_email) = (false, false);
     }
     check_enabled(asked, entry.kind())?;

@@ -10,7 +10,6 @@ use skep_gateway::incoming::Client;
 use skep_gateway::rest::problem::Problem;
 use skep_gateway::rest::routes::Route;
 use skep_gateway::rest::{Served, serve_route};
-use skep_protocol::Feature;
 
 use super::arguments::Members;
 use super::message::{Call, ToolError};
@@ -93,13 +92,7 @@ impl<'a> Api<'a> {
                 headers.insert(name, value);
             }
         }
-        // An earlier release would show a caller without an id as a client.
-        let is_recorded = served
-            .gateway
-            .brokers
-            .feature_level()
-            .supports(Feature::ActorTools);
-        let tool = call.params.text("name").filter(|_| is_recorded);
+        let tool = call.params.text("name");
         Api {
             tool: tool.map(|name| McpTool(name.into())),
             served,

@@ -484,7 +484,7 @@ fn parameters_for_the_provider_keep_their_names() {
     let Some(AuthenticationConfig::Oidc(oidc)) = read else {
         panic!("{read:?}")
     };
-    assert_eq!(oidc.username_claim.as_deref(), Some("sub"));
+    assert_eq!(oidc.username_claim, "sub");
     assert_eq!(
         oidc.client.unwrap().parameters,
         [("domain_hint".into(), "a".into())]

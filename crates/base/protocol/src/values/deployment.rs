@@ -21,8 +21,7 @@ pub struct Deployment {
     /// The other files.
     #[prost(message, repeated, tag = "6")]
     pub plain_resources: Vec<super::ResourceMetadata>,
-    /// Whether the gateway has seen to it that every broker can read the resources. Those of the
-    /// first release do not.
+    /// Always set by a gateway: a leader of release 0.3.0 refuses most models without it.
     #[prost(bool, tag = "7")]
     pub is_readable: bool,
     /// The settings that every partition records with it, if the cluster had none.

@@ -44,7 +44,7 @@ pub struct StoredDocument {
     #[prost(bytes = "bytes", tag = "11")]
     pub content: Bytes,
     /// The tenants that own it, sorted; none if it was stored below feature level 4. In FIND and
-    /// DELETE, the caller's tenants; none from a gateway of an earlier release.
+    /// DELETE, the caller's tenants.
     #[prost(string, repeated, tag = "12")]
     pub tenant_ids: Vec<String>,
 }

@@ -241,7 +241,7 @@ pub struct JobBatch {
     /// Whether each job gets a token, without which its worker can't complete it.
     #[prost(bool, tag = "8")]
     pub with_lease: bool,
-    /// Whether the gateway puts the values of secrets into jobs. The others don't get such jobs.
+    /// Always set by a gateway: a leader of release 0.3.0 withholds jobs with secrets without it.
     #[prost(bool, tag = "40")]
     pub fills_secrets: bool,
     /// Only in an answer: some processes with waiting jobs that the caller may not activate.

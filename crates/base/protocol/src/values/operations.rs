@@ -51,7 +51,8 @@ pub struct ResourceDeletion {
     /// Whether the deployment partition has executed the deletion and distributed it to this one.
     #[prost(bool, tag = "2")]
     pub is_distributed: bool,
-    /// Whether a process may still have instances. It is then gone when the last one has ended.
+    /// Always set by a gateway: without it, a leader of release 0.3.0 refuses to delete a process
+    /// with instances. In a distributed deletion, whether its end is reported.
     #[prost(bool, tag = "3")]
     pub can_drain: bool,
     /// The search for the ended instances of a process that are deleted, too; empty if they stay.

@@ -35,7 +35,7 @@ pub fn pass_through() -> String {
 /// A loop that counts `n` up to `size`.
 pub fn counting() -> String {
     let builder = ProcessBuilder::new("p").start().exclusive_gateway("again");
-    until_size(count(builder))
+    until_size(builder.immediate_catch("count").output("=n + 1", "n"))
 }
 
 /// A loop that receives `size` messages.
@@ -50,7 +50,7 @@ pub fn taking_messages() -> String {
 /// A loop that counts `n` up to `size`, then compensates each step.
 pub fn undone() -> String {
     let builder = ProcessBuilder::new("p").start().exclusive_gateway("again");
-    count(builder)
+    count(builder.immediate_catch("next"))
         .compensated_by("count", "undo", JOB_TYPE)
         .move_to("count")
         .exclusive_gateway("enough")

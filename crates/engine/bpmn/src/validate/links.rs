@@ -1,6 +1,6 @@
 //! Link events: matching throw and catch events within a scope.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Context;
 use crate::document::{FlowNode, Index, event_definitions, event_type, non_empty};
@@ -28,6 +28,19 @@ pub(super) fn check(context: &Context<'_>, problems: &mut Problems) {
                 "There is no intermediate catch link event for the link '{name}' in this scope"
             ),
         );
+    }
+}
+
+/// Catch events of different scopes need different names, too.
+pub(super) fn check_names_across_scopes(context: &Context<'_>, problems: &mut Problems) {
+    let mut scopes = BTreeMap::new();
+    // The general rules report a missing name.
+    let unnamed = &mut Problems::default();
+    for link in links(context, ElementType::IntermediateCatchEvent, unnamed) {
+        if *scopes.entry(link.name).or_insert(link.scope) != link.scope {
+            let name = quote(link.name);
+            problems.add(link.event.node, format!("Multiple intermediate catch link events with the name '{name}' are not allowed in one process: rename one link"));
+        }
     }
 }
 

@@ -3,16 +3,24 @@
 //! Such a loop would keep a partition busy forever with one instance. As in Zeebe, a loop of
 //! gateways alone is allowed; one with a task that passes through, a throw event or a call activity
 //! is rejected. A call activity leads into the called process if that is in the same resource, so a
-//! process that calls itself is detected, too.
+//! process that calls itself is detected, too. FEEL scripts and decisions pass through as well,
+//! but count only in new models.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::document::Draft;
-use crate::model::{Element, ElementIndex, ElementKind, Process, Text, ThrowEvent};
+use crate::model::{
+    BusinessRuleTask, Element, ElementIndex, ElementKind, Process, ScriptTask, Text, ThrowEvent,
+};
 use skep_xml::Problems;
 
-pub(crate) fn check(processes: &[Process], drafts: &[Draft<'_>], problems: &mut Problems) {
-    let graph = Graph::new(processes);
+pub(crate) fn check(
+    processes: &[Process],
+    drafts: &[Draft<'_>],
+    is_new: bool,
+    problems: &mut Problems,
+) {
+    let graph = Graph::new(processes, is_new);
     let components = graph.components();
     let mut reported = vec![false; processes.len()];
     for vertex in 0..graph.elements.len() {
@@ -38,7 +46,7 @@ pub(crate) fn check(processes: &[Process], drafts: &[Draft<'_>], problems: &mut 
 }
 
 /// Whether the engine leaves the element in the same step in which it enters it.
-fn passes_through(element: &Element) -> bool {
+fn passes_through(element: &Element, is_new: bool) -> bool {
     // A listener creates a job, which is a wait state.
     element.listeners.is_empty()
         && match &element.kind {
@@ -51,6 +59,8 @@ fn passes_through(element: &Element) -> bool {
             | ElementKind::EndEvent(_)
             | ElementKind::SubProcess(_)
             | ElementKind::CallActivity(_) => true,
+            ElementKind::ScriptTask(ScriptTask::Script(_))
+            | ElementKind::BusinessRuleTask(BusinessRuleTask::Decision(_)) => is_new,
             ElementKind::IntermediateThrowEvent(throw) => !matches!(throw, ThrowEvent::Message(_)),
             _ => false,
         }
@@ -61,6 +71,8 @@ fn alone_is_refused(element: &Element) -> bool {
         element.kind,
         ElementKind::ManualTask
             | ElementKind::Task
+            | ElementKind::ScriptTask(_)
+            | ElementKind::BusinessRuleTask(_)
             | ElementKind::CallActivity(_)
             | ElementKind::IntermediateThrowEvent(_)
     )
@@ -74,14 +86,14 @@ struct Graph<'a> {
 }
 
 impl<'a> Graph<'a> {
-    fn new(processes: &'a [Process]) -> Self {
+    fn new(processes: &'a [Process], is_new: bool) -> Self {
         let mut elements = Vec::new();
         let mut vertices = BTreeMap::new();
         for (number, process) in processes.iter().enumerate() {
             for element in process
                 .elements
                 .iter()
-                .filter(|element| passes_through(element))
+                .filter(|element| passes_through(element, is_new))
             {
                 vertices.insert((number, element.index), elements.len());
                 elements.push((number, element));

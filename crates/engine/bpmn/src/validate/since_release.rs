@@ -5,17 +5,19 @@
 
 use std::collections::BTreeSet;
 
-use super::{Context, duplicates, job_extensions, secrets, task_listeners};
+use super::{Context, duplicates, is_expression, job_extensions, links, secrets, task_listeners};
 use crate::document::{
     Document, Draft, FlowNode, Node, ZEEBE, child, children, content, event_definitions,
     event_type, extension, extensions, flag, in_bpmn, non_empty, zeebe_children,
 };
+use crate::limits::CONSTANT_CHARACTERS_MAX;
 use crate::model::{ElementType, EventType};
 use skep_xml::{Problems, quote};
 
 /// Extension elements that a flow node has once, apart from those that its own rules ask for. Of
 /// two, the engine would use the first or both.
 const ONCE: &[&str] = &[
+    "adHoc",
     "agentDefinition",
     "executionListeners",
     "ioMapping",
@@ -32,11 +34,14 @@ const ONCE_IN_PROCESS: &[&str] = &["jobPriorityDefinition", "versionTag"];
 pub(crate) fn check(context: &Context<'_>, problems: &mut Problems) {
     secrets::check(context, problems);
     duplicates::check_receive_tasks(context, problems);
+    links::check_names_across_scopes(context, problems);
     for node in &context.draft.nodes {
         check_once(node, problems);
         check_public_access(node, problems);
         check_interrupting(node, problems);
         check_escalation_boundary(context, node, problems);
+        check_handler_boundary(context, node, problems);
+        check_constants(context, node, problems);
         check_parts(context, node, problems);
         job_extensions::check(node, problems);
         task_listeners::check_headers(node.node, problems);
@@ -90,7 +95,13 @@ fn check_once(node: &FlowNode<'_>, problems: &mut Problems) {
         Some(ElementType::Process) => ONCE_IN_PROCESS,
         _ => ONCE,
     };
-    for name in names {
+    // The general rules count the task definitions of elements with a job.
+    let is_event_without_job = matches!(
+        node.kind,
+        Some(ElementType::IntermediateThrowEvent | ElementType::EndEvent)
+    ) && !is_of(node.node, EventType::Message);
+    let unused = is_event_without_job.then_some(&"taskDefinition");
+    for name in names.iter().chain(unused) {
         if extensions(node.node, name).nth(1).is_some() {
             problems.add(
                 node.node,
@@ -156,6 +167,40 @@ fn check_escalation_boundary(context: &Context<'_>, event: &FlowNode<'_>, proble
             event.node,
             "Escalation boundary events must be attached to a sub-process or a call activity: nothing else throws one",
         );
+    }
+}
+
+fn check_handler_boundary(context: &Context<'_>, event: &FlowNode<'_>, problems: &mut Problems) {
+    if let Some(activity) = event.attached_to
+        && flag(
+            context.draft.nodes[activity].node,
+            "isForCompensation",
+            false,
+        )
+    {
+        problems.add(
+            event.node,
+            "A compensation handler must not have boundary events: make it a sub-process, and attach the event to an activity inside",
+        );
+    }
+}
+
+/// The constant job type and message name of an element.
+fn check_constants(context: &Context<'_>, node: &FlowNode<'_>, problems: &mut Problems) {
+    let job = extension(node.node, "taskDefinition").map(|job| (job, "type"));
+    let referrers = event_definitions(node.node).chain([node.node]);
+    let messages =
+        referrers.filter_map(|it| context.document.referred(it, "messageRef", "message"));
+    for (owner, attribute) in messages.map(|message| (message, "name")).chain(job) {
+        let constant = non_empty(owner, attribute).filter(|text| !is_expression(text));
+        if constant.is_some_and(|text| text.chars().nth(CONSTANT_CHARACTERS_MAX).is_some()) {
+            problems.add(
+                owner,
+                format!(
+                    "Attribute '{attribute}' must have at most {CONSTANT_CHARACTERS_MAX} characters"
+                ),
+            );
+        }
     }
 }
 

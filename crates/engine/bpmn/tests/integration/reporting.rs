@@ -1,7 +1,7 @@
 //! Empty attributes, rules that apply only to new models, and models with several problems.
 
 use crate::support::{MESSAGES, check, document};
-use skep_bpmn::{newer_than_second_release, parse};
+use skep_bpmn::parse;
 
 const START: &str = "<b:startEvent id='s'/>";
 
@@ -12,39 +12,24 @@ fn user_task(extension: &str) -> String {
 }
 
 #[test]
-fn newly_accepted_models_wait_for_the_upgrade() {
+fn empty_attributes_and_late_dates_are_accepted() {
     let boundary = |definition: &str| {
         format!(
             "<b:subProcess id='a'><b:startEvent id='i'/></b:subProcess><b:boundaryEvent id='b' attachedToRef='a'>{definition}</b:boundaryEvent>"
         )
     };
-    for (elements, is_new) in [
-        (user_task("<z:priorityDefinition priority=''/>"), true),
-        (user_task("<z:priorityDefinition/>"), true),
-        (user_task("<z:priorityDefinition priority='7'/>"), false),
-        (
-            user_task("<z:taskSchedule dueDate='9999-12-31T23:59:59Z'/>"),
-            true,
-        ),
-        (
-            user_task("<z:taskSchedule dueDate='' followUpDate='2027-01-05T10:00Z'/>"),
-            false,
-        ),
-        ("<b:exclusiveGateway id='g' default=''/>".to_owned(), true),
-        (
-            "<b:textAnnotation id=''/><b:textAnnotation id=''/>".to_owned(),
-            true,
-        ),
-        (boundary("<b:errorEventDefinition errorRef=''/>"), true),
-        (
-            boundary("<b:escalationEventDefinition escalationRef=''/>"),
-            true,
-        ),
+    for elements in [
+        user_task("<z:priorityDefinition priority=''/>"),
+        user_task("<z:priorityDefinition/>"),
+        user_task("<z:priorityDefinition priority='7'/>"),
+        user_task("<z:taskSchedule dueDate='9999-12-31T23:59:59Z'/>"),
+        user_task("<z:taskSchedule dueDate='' followUpDate='2027-01-05T10:00Z'/>"),
+        "<b:exclusiveGateway id='g' default=''/>".to_owned(),
+        "<b:textAnnotation id=''/><b:textAnnotation id=''/>".to_owned(),
+        boundary("<b:errorEventDefinition errorRef=''/>"),
+        boundary("<b:escalationEventDefinition escalationRef=''/>"),
     ] {
-        let process = format!("{START}{elements}");
-        check("", &process, &[]);
-        let newer = newer_than_second_release(document("", &process).as_bytes());
-        assert_eq!(newer.is_some(), is_new, "{elements}");
+        check("", &format!("{START}{elements}"), &[]);
     }
 }
 
@@ -78,4 +63,22 @@ fn all_problems_of_a_model_are_reported_at_once() {
     check("", process, &["t > ", "c > ", "f > "]);
     let dangling = format!("{process}<b:sequenceFlow id='d' sourceRef='s' targetRef='gone'/>");
     check("", &dangling, &["t > ", "c > ", "f > ", "d: "]);
+}
+
+#[test]
+fn long_constants_are_refused_only_in_new_models() {
+    for (characters, is_valid) in [(32_768, true), (32_769, false)] {
+        let name = "ä".repeat(characters);
+        let message = format!("<b:message id='m' name='{name}'/>");
+        let start =
+            "<b:startEvent id='s'><b:messageEventDefinition messageRef='m'/></b:startEvent>";
+        let task = format!(
+            "{START}<b:serviceTask id='t'><b:extensionElements><z:taskDefinition type='{name}'/></b:extensionElements></b:serviceTask>"
+        );
+        for xml in [document(&message, start), document("", &task)] {
+            assert!(parse("p.bpmn", xml.as_bytes()).is_ok());
+            let new = skep_bpmn::parse_new("p.bpmn", xml.as_bytes());
+            assert_eq!(new.is_ok(), is_valid);
+        }
+    }
 }

@@ -429,5 +429,4 @@ fn table_with_long_lists_in_its_cells_is_compiled() {
     );
     let model = parse(&decision("a", &[], &logic)).unwrap();
     assert_eq!(evaluate(&model, "a", 2).unwrap(), "5000");
-    assert!(model.extended_syntax().is_some());
 }

@@ -1,9 +1,7 @@
 //! How agent instances follow their jobs and their process instance. They never affect the flow.
 
 use skep_protocol::values::{self, AgentInstance};
-use skep_protocol::{
-    AgentDefinitionIntent, AgentHistoryIntent, AgentInstanceIntent, Command, Feature, Key,
-};
+use skep_protocol::{AgentDefinitionIntent, AgentHistoryIntent, AgentInstanceIntent, Command, Key};
 
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
@@ -15,9 +13,6 @@ pub(crate) fn record_definitions(
     definition: Key,
     intent: AgentDefinitionIntent,
 ) -> Result<()> {
-    if !p.supports(Feature::FullerRecords) {
-        return Ok(());
-    }
     let Some(process) = p.definitions.process(p.txn, definition)? else {
         return Ok(());
     };
@@ -56,14 +51,12 @@ pub(crate) fn set_process(p: &mut Processing, agent: &mut AgentInstance) -> Resu
         .existing_instance(Key(agent.process_instance_key))?
         .process;
     agent.process_definition_key = process.key.0;
-    if p.supports(Feature::FullerRecords) {
-        agent.version = process.version;
-        agent.version_tag = process
-            .version_tag
-            .as_deref()
-            .unwrap_or_default()
-            .to_owned();
-    }
+    agent.version = process.version;
+    agent.version_tag = process
+        .version_tag
+        .as_deref()
+        .unwrap_or_default()
+        .to_owned();
     Ok(())
 }
 
@@ -113,7 +106,7 @@ pub(crate) fn settle(
         false => AgentHistoryIntent::Discarded,
     };
     for item in agents.take_pending(p.txn, element, commit)? {
-        if !commit && p.supports(Feature::FullerRecords) {
+        if !commit {
             // Its activation may resend it late.
             let id = late_prefix(&reporter.lease_token) + &item.history_item_id;
             agents.set_item(p.txn, item.agent_instance_key, &id, item.history_item_key);

@@ -3,7 +3,7 @@
 //! **Invariant**: the version is determined whenever the element is activated, and again when its
 //! incident is resolved.
 
-use skep_bpmn::model::{Binding, BusinessRuleTask, Element, ElementKind};
+use skep_bpmn::model::{Binding, BusinessRuleTask, Element, ElementKind, FormReference, Text};
 use skep_protocol::Key;
 use skep_protocol::values::IncidentErrorType;
 
@@ -49,12 +49,17 @@ pub(crate) fn find(
     })
 }
 
-/// Whether an element refers to a resource of its own deployment.
-pub(crate) fn is_by_deployment(element: &Element) -> bool {
+/// The resources that an element expects in its own deployment, with their ids.
+pub(crate) fn by_deployment(element: &Element) -> impl Iterator<Item = (Bound, &Text)> {
     let own = match &element.kind {
-        ElementKind::CallActivity(call) => Some(&call.binding),
-        ElementKind::BusinessRuleTask(BusinessRuleTask::Decision(called)) => Some(&called.binding),
-        ElementKind::UserTask(task) => task.form.as_ref().map(|form| &form.binding),
+        ElementKind::CallActivity(call) => Some((Bound::Process, &call.process_id, &call.binding)),
+        ElementKind::BusinessRuleTask(BusinessRuleTask::Decision(called)) => {
+            Some((Bound::Decision, &called.decision_id, &called.binding))
+        }
+        ElementKind::UserTask(task) => task.form.as_ref().and_then(|form| match &form.reference {
+            FormReference::Id(id) => Some((Bound::Form, id, &form.binding)),
+            FormReference::Key(_) | FormReference::External(_) => None,
+        }),
         _ => None,
     };
     let links = element
@@ -62,9 +67,13 @@ pub(crate) fn is_by_deployment(element: &Element) -> bool {
         .into_iter()
         .flat_map(|job| &job.linked_resources);
     links
-        .map(|link| &link.binding)
+        .map(|link| match &*link.resource_type {
+            "form" => (Bound::Form, &link.resource_id, &link.binding),
+            _ => (Bound::Resource, &link.resource_id, &link.binding),
+        })
         .chain(own)
-        .any(|binding| matches!(binding, Binding::Deployment))
+        .filter(|(.., binding)| matches!(binding, Binding::Deployment))
+        .map(|(what, id, _)| (what, id))
 }
 
 impl Bound {

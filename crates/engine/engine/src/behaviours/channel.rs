@@ -21,7 +21,7 @@
 //! has one. If a partition is unreachable for long, the fault has to be repaired; its commands must
 //! not be lost.
 
-use skep_protocol::{Command, Feature, OperationReference, PartitionId, RecordValue};
+use skep_protocol::{Command, OperationReference, PartitionId, RecordValue};
 use skep_state::{Read, StateError};
 
 use crate::behaviours::deployments;
@@ -48,8 +48,7 @@ pub(crate) fn send(p: &mut Processing, target: PartitionId, command: Command) ->
     let mut channel = channels::get(p.txn, target)?;
     channel.sent += 1;
     channels::set(p.txn, target, &channel);
-    let is_stamped = p.context.feature_level.supports(Feature::ChannelResync);
-    let stamp = if is_stamped { p.now() } else { 0 };
+    let stamp = p.now();
     channels::keep(
         p.txn,
         target,

@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use skep_bpmn::model::{ElementIndex, ElementKind, EndEvent, ThrowEvent, Trigger};
 use skep_protocol::{
-    Command, CompensationSubscriptionIntent as Intent, Feature, Key, ProcessInstanceBatchIntent,
+    Command, CompensationSubscriptionIntent as Intent, Key, ProcessInstanceBatchIntent,
     ProcessInstanceIntent, values,
 };
 
@@ -292,7 +292,7 @@ fn begin_next(p: &mut Processing, thrower: &ElementInstance) -> Result<bool> {
         .element_by_id(&next.subscription.compensation_handler_id)
         .expect("a handler is an element of its process")
         .index;
-    next.subscription.enclosing = trigger_scopes(p, thrower, &next.path)?;
+    next.subscription.enclosing = Some(trigger_scopes(p, thrower, &next.path)?);
     let key = p.next_key()?;
     next.subscription.throw_event_id = thrower.element().id.to_string();
     next.subscription.throw_event_instance_key = thrower.key.0;
@@ -316,15 +316,8 @@ fn begin_next(p: &mut Processing, thrower: &ElementInstance) -> Result<bool> {
 
 /// Triggers the subscriptions of the completed scopes around an activity, each once. Returns the
 /// innermost.
-fn trigger_scopes(
-    p: &mut Processing,
-    thrower: &ElementInstance,
-    path: &[Key],
-) -> Result<Option<i64>> {
-    if !p.supports(Feature::FullerRecords) {
-        return Ok(None);
-    }
-    let mut enclosing = Some(0);
+fn trigger_scopes(p: &mut Processing, thrower: &ElementInstance, path: &[Key]) -> Result<i64> {
+    let mut enclosing = 0;
     for (depth, &key) in path.iter().enumerate() {
         // A scope that is cached has started a handler, and its variables can be large.
         if p.remembered
@@ -335,14 +328,14 @@ fn trigger_scopes(
                 enclosing: None, ..
             } = existing(p, key)?
         {
-            scope.enclosing = enclosing;
+            scope.enclosing = Some(enclosing);
             subscriptions::update(p.txn, key, &scope);
             scope.variables.clear();
             scope.throw_event_id = thrower.element().id.to_string();
             scope.throw_event_instance_key = thrower.key.0;
             p.event(key, Intent::Triggered, scope);
         }
-        enclosing = Some(key.0);
+        enclosing = key.0;
     }
     Ok(enclosing)
 }

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 
 use skep_bpmn::model::{Condition, Element, Trigger, VariableEvent};
 use skep_protocol::values::{ConditionalSubscription, IncidentErrorType, VariableChange};
-use skep_protocol::{Command, ConditionalSubscriptionIntent as Intent, Feature, Key};
+use skep_protocol::{Command, ConditionalSubscriptionIntent as Intent, Key};
 
 use crate::behaviours::expressions;
 use crate::behaviours::host_names::Secrets;
@@ -135,12 +135,7 @@ fn evaluate(
         Err(Stop::State(error)) => return Err(error),
         Err(Stop::Incident(failure)) => failure.message,
     };
-    // An older leader would not resolve the incident when the element completes.
-    if p.context
-        .feature_level
-        .supports(Feature::ConditionIncidents)
-        && instance.state != ElementState::Completing
-    {
+    if instance.state != ElementState::Completing {
         subscription.exceeds_limit = true;
         subscriptions::update(p.txn, key, subscription);
         let event = &subscription.catch_event_id;
@@ -298,19 +293,15 @@ pub(crate) fn trigger_next(
     let room = limits::CONDITION_BYTES_AT_ONCE / (bytes + 1);
     let count = room.clamp(1, limits::CONDITIONS_AT_ONCE);
     let found = subscriptions::concerned(p.txn, &rest.changes, Key(rest.reached), count + 1)?;
-    let mut interrupted = BTreeSet::new();
+    let (mut interrupted, mut triggers, mut has_rest) = (BTreeSet::new(), Vec::new(), false);
     let steps_max = p.expression_steps + limits::EXPRESSION_STEPS_AT_ONCE;
     for (index, (key, concerned)) in found.into_iter().enumerate() {
         if command.is_some_and(|command| key > command) {
-            return Ok(());
+            break;
         }
         if index == count || p.expression_steps >= steps_max {
-            let command = match command {
-                Some(command) => command,
-                None => p.next_key()?,
-            };
-            p.follow_up_alone(Command::new(command, Intent::Trigger, rest));
-            return Ok(());
+            has_rest = true;
+            break;
         }
         rest.reached = key.0;
         if is_inside(p, concerned.element_instance, &interrupted)? {
@@ -320,8 +311,21 @@ pub(crate) fn trigger_next(
             if subscription.interrupting {
                 interrupted.insert(concerned.element_instance);
             }
-            p.follow_up(Command::new(key, Intent::Trigger, subscription));
+            let waiting = p.existing_instance(concerned.element_instance)?;
+            triggers.push((scopes(p, &waiting)?.len(), key, subscription));
         }
+    }
+    // As in Zeebe, outer scopes come first.
+    triggers.sort_by_key(|(depth, ..)| *depth);
+    for (_, key, subscription) in triggers {
+        p.follow_up(Command::new(key, Intent::Trigger, subscription));
+    }
+    if has_rest {
+        let command = match command {
+            Some(command) => command,
+            None => p.next_key()?,
+        };
+        p.follow_up_alone(Command::new(command, Intent::Trigger, rest));
     }
     Ok(())
 }

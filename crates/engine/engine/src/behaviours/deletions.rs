@@ -5,8 +5,6 @@
 //!   and its start events are opened again.
 //! - A definition is kept as long as it has instances: it drains. Each partition deletes it when its
 //!   last instance has ended, and reports that to the deployment partition.
-//! - While brokers of an earlier release may read the records, the deployment partition refuses to
-//!   delete a definition with instances there, and nobody reports.
 //! - A resource is kept as long as one of its definitions exists, or a deployment with it is still
 //!   being distributed.
 
@@ -73,22 +71,25 @@ pub(crate) fn is_draining(p: &Processing, key: Key) -> Result<bool> {
     )
 }
 
+/// The draining definition with this id and version. Only the deployment partition lists them, and
+/// a gateway repeats there what another partition does not find.
+pub(crate) fn draining_version(p: &Processing, id: &str, version: i32) -> Result<Option<Key>> {
+    for key in draining_processes::all(p.txn)? {
+        if processes::get(p.txn, key)?.is_some_and(|it| {
+            it.bpmn_process_id == id && it.version == version && it.tenant == p.tenant.stored()
+        }) {
+            return Ok(Some(key));
+        }
+    }
+    Ok(None)
+}
+
 /// The rejection of a further instance for such a process.
 pub(crate) fn draining(process: &Definition) -> Rejection {
     Rejection::invalid_state(format!(
         "Expected process definition with key '{}' to accept instances, but it is being deleted. Use another version of '{}'",
         process.key, process.id
     ))
-}
-
-/// Whether the resource has instances on this partition.
-pub(crate) fn is_in_use(p: &Processing, deletable: &Deletable) -> Result<bool> {
-    match deletable {
-        Deletable::Process(process) => {
-            element_instances::any_of(p.txn, Key(process.process_definition_key))
-        }
-        Deletable::Decisions(_) | Deletable::Form(_) | Deletable::Plain(_) => Ok(false),
-    }
 }
 
 /// Deletes the resource, except for the parts that are still needed.
@@ -111,13 +112,14 @@ fn delete_process(
     deletion: &values::ResourceDeletion,
 ) -> Result<()> {
     let key = Key(process.process_definition_key);
-    process.drains = deletion.can_drain;
+    // Nobody awaits a report for a deletion that release 0.1.0 has begun to distribute.
+    process.drains = !deletion.is_distributed || deletion.can_drain;
     let begins = match process.drains {
         true => ProcessIntent::Draining,
         false => ProcessIntent::Deleting,
     };
     p.event(key, begins, process.clone());
-    if process.drains && !deletion.is_distributed {
+    if !deletion.is_distributed {
         let count = p.partition_count()?;
         draining_processes::begin(p.txn, key, count, &deletion.instance_history);
     }

@@ -3,35 +3,34 @@
 use skep_bpmn::model::{ElementIndex, ElementKind, Trigger};
 use skep_protocol::{EscalationIntent, values};
 
-use crate::behaviours::{calls, events};
+use crate::behaviours::{calls, events, lifecycle};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 
-/// How an escalation was caught.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Caught {
-    /// It interrupts a scope around the throwing element.
-    Interrupting,
-    /// A non-interrupting event catches it, and the throwing element continues.
-    Beside,
-    /// No event catches it.
-    Nowhere,
-}
-
 /// Throws an escalation, from the flow scope of the throwing element outwards and across call
 /// activities. Within a scope, an event for exactly this code has priority over one for all codes.
-pub(crate) fn throw(p: &mut Processing, thrower: &ElementInstance, code: &str) -> Result<Caught> {
+/// The throwing element completes unless the event interrupts.
+pub(crate) fn throw(p: &mut Processing, thrower: &ElementInstance, code: &str) -> Result<()> {
     let mut next = around(p, thrower)?;
     while let Some(instance) = next {
         let open = events::open(p, &instance)?;
         if let Some(event) = matching(&instance, &open, code) {
             let catcher = instance.process.element(event).id.to_string();
             tell(p, thrower, code, EscalationIntent::Escalated, catcher)?;
+            let continues = !is_interrupting(&instance, event);
+            // As in Zeebe, it completes before a start event is activated, but after a boundary event.
+            let is_start = matches!(
+                instance.process.element(event).kind,
+                ElementKind::StartEvent(_)
+            );
+            if continues && is_start {
+                lifecycle::schedule_completion(p, thrower);
+            }
             events::trigger_open(p, &instance, event, "")?;
-            return Ok(match is_interrupting(&instance, event) {
-                true => Caught::Interrupting,
-                false => Caught::Beside,
-            });
+            if continues && !is_start {
+                lifecycle::schedule_completion(p, thrower);
+            }
+            return Ok(());
         }
         next = around(p, &instance)?;
     }
@@ -42,7 +41,8 @@ pub(crate) fn throw(p: &mut Processing, thrower: &ElementInstance, code: &str) -
         EscalationIntent::NotEscalated,
         String::new(),
     )?;
-    Ok(Caught::Nowhere)
+    lifecycle::schedule_completion(p, thrower);
+    Ok(())
 }
 
 /// The flow scope of an element instance; for a called process instance, its call activity.

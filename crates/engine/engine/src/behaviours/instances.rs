@@ -7,8 +7,8 @@ use std::sync::Arc;
 use skep_bpmn::model::{ElementIndex, Process};
 use skep_protocol::trace::TraceContext;
 use skep_protocol::{
-    Command, Feature, Key, ProcessInstanceBatchIntent, ProcessInstanceCreationIntent,
-    ProcessInstanceIntent, values,
+    Command, Key, ProcessInstanceBatchIntent, ProcessInstanceCreationIntent, ProcessInstanceIntent,
+    values,
 };
 
 use crate::behaviours::incidents::Step;
@@ -81,7 +81,7 @@ pub(crate) fn create_given(
         Start::NoneEvent(variables) => traces::in_document(variables),
         Start::Event(_, variables) => traces::in_text(variables),
     })?;
-    let is_recorded = matches!(start, Start::Event(..)) && p.supports(Feature::FullerRecords);
+    let is_recorded = matches!(start, Start::Event(..));
     let created = is_recorded.then(|| values::ProcessInstanceCreation {
         bpmn_process_id: process.id.to_string(),
         version: process.version,

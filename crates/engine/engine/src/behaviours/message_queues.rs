@@ -11,8 +11,8 @@ use std::collections::BTreeSet;
 
 use skep_protocol::access::{Forbidden, Permission, ResourceType};
 use skep_protocol::{
-    Command, Feature, Intent, Key, MessageStartProcessInstanceRequestIntent,
-    MessageSubscriptionIntent, RecordValue, Rejection, RejectionType, values,
+    Command, Intent, Key, MessageStartProcessInstanceRequestIntent, MessageSubscriptionIntent,
+    RecordValue, Rejection, RejectionType, values,
 };
 
 use crate::behaviours::correlations::{self, Receivers};
@@ -135,13 +135,11 @@ pub(crate) fn begin_delivery(
     subscription: Key,
     business_id: &str,
 ) {
-    if p.context.feature_level.supports(Feature::MessageQueues) {
-        let delivery = Delivery {
-            subscription: subscription.0,
-            business_id: business_id.to_owned(),
-        };
-        queues::add_delivery(p.txn, &p.tenant, id, &delivery);
-    }
+    let delivery = Delivery {
+        subscription: subscription.0,
+        business_id: business_id.to_owned(),
+    };
+    queues::add_delivery(p.txn, &p.tenant, id, &delivery);
 }
 
 /// The delivery that a command answers.

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use skep_bpmn::model::{self, Trigger};
 use skep_feel::Environment;
 use skep_protocol::{
-    Feature, Key, MessageStartEventSubscriptionIntent as Intent,
+    Key, MessageStartEventSubscriptionIntent as Intent,
     MessageStartProcessInstanceRequestIntent as RequestIntent, PartitionId, values,
 };
 
@@ -198,8 +198,7 @@ fn start_here(
         .clone_from(&message.correlation_key);
     subscription.message_key = message_key.0;
     subscription.variables.clone_from(&message.variables);
-    subscription.business_id = Some(message.business_id.clone())
-        .filter(|id| !id.is_empty() && p.supports(Feature::FullerRecords));
+    subscription.business_id = Some(message.business_id.clone()).filter(|id| !id.is_empty());
     p.event(key, Intent::Correlated, subscription);
     Ok(instance)
 }

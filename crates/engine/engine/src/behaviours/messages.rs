@@ -26,7 +26,7 @@
 //!   the message, it stays busy: the element is about to end, and will close it.
 
 use skep_protocol::{
-    Command, Feature, Key, MessageBatchIntent, MessageSubscriptionIntent, PartitionId,
+    Command, Key, MessageBatchIntent, MessageSubscriptionIntent, PartitionId,
     ProcessMessageSubscriptionIntent, Record, RecordValue, routing, values,
 };
 use skep_state::Read;
@@ -93,12 +93,11 @@ pub(crate) fn begin(
 
 /// Adds the catch element of the event that was just written to a command for the message's side.
 fn name_element(p: &Processing, command: &mut Command) {
-    if p.supports(Feature::FullerRecords)
-        && let Some(Record {
-            hierarchy,
-            value: RecordValue::ProcessMessageSubscription(own),
-            ..
-        }) = p.outcome.records.last()
+    if let Some(Record {
+        hierarchy,
+        value: RecordValue::ProcessMessageSubscription(own),
+        ..
+    }) = p.outcome.records.last()
         && let RecordValue::MessageSubscription(other) = &mut command.value
     {
         other.element = Some(Box::new(values::CatchElement {

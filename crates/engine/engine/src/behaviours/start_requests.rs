@@ -20,7 +20,7 @@
 //! This file has what is sent. What it causes is in [`super::message_starts`].
 
 use skep_protocol::{
-    Command, Feature, Intent, Key, MessageStartCorrelationKeyLockReleaseIntent as ReleaseIntent,
+    Command, Intent, Key, MessageStartCorrelationKeyLockReleaseIntent as ReleaseIntent,
     MessageStartProcessInstanceRequestIntent as RequestIntent, PartitionId, RecordValue, routing,
     values,
 };
@@ -30,9 +30,8 @@ use crate::processing::{Processing, Result};
 
 /// The partition that starts instances with a business id, if it is another one.
 pub(crate) fn partition_of(p: &Processing, business_id: &str) -> Option<PartitionId> {
-    // Uniqueness can be enabled later, and must then find the running instances.
-    let is_routed = p.config.has_unique_business_ids || p.supports(Feature::RoutedBusinessIds);
-    if business_id.is_empty() || !is_routed {
+    // Also without uniqueness: it can be enabled later, and must then find the running instances.
+    if business_id.is_empty() {
         return None;
     }
     let partition = routing::message_partition(business_id, p.config.message_partitions);

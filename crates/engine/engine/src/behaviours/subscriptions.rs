@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use skep_bpmn::model::{Condition, Element, ElementKind, EventType, Trigger};
-use skep_protocol::{Feature, Key};
+use skep_protocol::Key;
 
 use crate::behaviours::incidents::Step;
 use crate::behaviours::timers::{self, Schedule};
@@ -111,16 +111,11 @@ pub(crate) fn open(p: &mut Processing, instance: &ElementInstance) -> Step<()> {
 }
 
 /// Leaves the subscriptions of a scope to its start event, whose variables they may need.
-pub(crate) fn defer(p: &mut Processing, scope: &ElementInstance) -> Step<()> {
-    // A leader of an earlier release would never open them.
-    if !p.supports(Feature::LateSubscriptions) {
-        return open(p, scope);
-    }
+pub(crate) fn defer(p: &mut Processing, scope: &ElementInstance) {
     if !awaited(scope).is_empty() {
         p.instances
             .change(scope.key, |scope| scope.subscribes_later = true);
     }
-    Ok(())
 }
 
 /// Opens the subscriptions of a scope if they were deferred.

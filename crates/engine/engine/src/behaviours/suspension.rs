@@ -14,7 +14,7 @@
 //!   command. None of its steps goes on between them.
 
 use skep_protocol::{
-    BufferedCommandIntent, Command, Feature, Intent, JobIntent, Key, ProcessInstanceBatchIntent,
+    BufferedCommandIntent, Command, Intent, JobIntent, Key, ProcessInstanceBatchIntent,
     ProcessInstanceIntent, RecordValue, Rejection, TimerIntent, UserTaskIntent, values,
 };
 
@@ -76,7 +76,6 @@ pub(crate) fn holds(p: &mut Processing, command: &Command) -> Result<bool> {
 /// Writes an event of the timer that a command triggers, if it does.
 fn record_timer(p: &mut Processing, command: &Command, intent: TimerIntent) -> Result<()> {
     if let RecordValue::Timer(timer) = &command.value
-        && p.supports(Feature::FullerRecords)
         && let Some(timer) = timers::get(p.txn, timers::owner(timer), command.key)?
     {
         p.event(command.key, intent, timer);

@@ -10,9 +10,7 @@
 use std::collections::BTreeMap;
 
 use skep_bpmn::model::{self, Trigger};
-use skep_protocol::{
-    Feature, Key, RecordValue, TimerIntent, routing::DEPLOYMENT_PARTITION, values,
-};
+use skep_protocol::{Key, RecordValue, TimerIntent, routing::DEPLOYMENT_PARTITION, values};
 
 use crate::behaviours::instances::{self, Start};
 use crate::behaviours::{banned, timers};
@@ -38,7 +36,7 @@ pub(crate) fn of(
 /// The start events whose times do not depend on the deployment.
 fn anchored<'a>(p: &Processing, process: &'a model::Process) -> Result<BTreeMap<&'a str, Times>> {
     let (mut found, mut counts) = (BTreeMap::new(), BTreeMap::new());
-    for (start, timer) in of(process).filter(|_| p.supports(Feature::StartTimerProgress)) {
+    for (start, timer) in of(process) {
         if let Some(anchor) = timers::anchor(p, timer)? {
             let number = counts.entry(anchor).or_insert(0);
             found.insert(&*start.id, (anchor, *number));

@@ -3,7 +3,7 @@
 use skep_bpmn::model::{Timer as TimerModel, TimerSource, Trigger};
 use skep_bpmn::timer::{Cycle, Date, Duration, TimeZone, TimerError};
 use skep_feel::{Expression, Value, Zone};
-use skep_protocol::{Feature, Key, TimerIntent, values};
+use skep_protocol::{Key, TimerIntent, values};
 
 use crate::behaviours::incidents::{Step, Stop};
 use crate::behaviours::{expressions, subscriptions};
@@ -252,9 +252,7 @@ pub(crate) fn set(p: &mut Processing, timer: values::Timer, schedule: Schedule) 
     let timer = values::Timer {
         due_date: schedule.due_date,
         repetitions: schedule.repetitions,
-        planned_date: schedule
-            .missed_start
-            .filter(|_| p.supports(Feature::WaitManagement)),
+        planned_date: schedule.missed_start,
         ..timer
     };
     insert(p, timer)

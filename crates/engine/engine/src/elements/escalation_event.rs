@@ -3,9 +3,8 @@
 
 use skep_bpmn::model::EscalationThrow;
 
-use crate::behaviours::escalations::{self, Caught};
 use crate::behaviours::incidents::Step;
-use crate::behaviours::{expressions, lifecycle};
+use crate::behaviours::{escalations, expressions, lifecycle};
 use crate::instances::ElementInstance;
 use crate::processing::Processing;
 
@@ -16,9 +15,5 @@ pub(crate) fn activate(
 ) -> Step<()> {
     let code = expressions::text(p, instance.key, &throw.code)?;
     lifecycle::activated(p, instance);
-    match escalations::throw(p, instance, &code)? {
-        Caught::Interrupting => {}
-        Caught::Beside | Caught::Nowhere => lifecycle::schedule_completion(p, instance),
-    }
-    Ok(())
+    Ok(escalations::throw(p, instance, &code)?)
 }

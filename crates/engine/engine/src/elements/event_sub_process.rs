@@ -8,7 +8,7 @@ use crate::instances::ElementInstance;
 use crate::processing::Processing;
 
 pub(crate) fn activate(p: &mut Processing, instance: &ElementInstance, scope: &Scope) -> Step<()> {
-    subscriptions::defer(p, instance)?;
+    subscriptions::defer(p, instance);
     lifecycle::activated(p, instance);
     let start = scope
         .start_events

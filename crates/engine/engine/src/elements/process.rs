@@ -12,7 +12,7 @@ use crate::tables::element_instances::ElementState;
 
 /// Starts at the triggered start event or, without one, at the none start event.
 pub(crate) fn activate(p: &mut Processing, instance: &ElementInstance, scope: &Scope) -> Step<()> {
-    subscriptions::defer(p, instance)?;
+    subscriptions::defer(p, instance);
     lifecycle::activated(p, instance);
     let mut start = scope.none_start;
     if instance.has_triggers

@@ -1,8 +1,6 @@
 //! Start events. A triggered one propagates the trigger's variables, unless it has output
 //! mappings.
 
-use skep_protocol::Feature;
-
 use crate::behaviours::incidents::Step;
 use crate::behaviours::{events, lifecycle, variables};
 use crate::instances::ElementInstance;
@@ -11,7 +9,7 @@ use crate::processing::{Processing, Result};
 
 pub(crate) fn activate(p: &mut Processing, instance: &ElementInstance) -> Step<()> {
     let scope = p.existing_instance(instance.flow_scope_key)?;
-    if !scope.is_process() && scope.has_triggers && p.supports(Feature::LateSubscriptions) {
+    if !scope.is_process() && scope.has_triggers {
         // Its variables become local only for output mappings.
         events::hand_over(p, &scope, instance, instance.element)?;
     } else if let Some(document) = events::take(p, &scope, instance.element)? {

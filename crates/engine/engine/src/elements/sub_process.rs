@@ -10,7 +10,7 @@ use crate::json::Document;
 use crate::processing::Processing;
 
 pub(crate) fn activate(p: &mut Processing, instance: &ElementInstance, scope: &Scope) -> Step<()> {
-    subscriptions::defer(p, instance)?;
+    subscriptions::defer(p, instance);
     lifecycle::activated(p, instance);
     let start = scope
         .none_start

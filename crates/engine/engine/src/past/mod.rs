@@ -74,7 +74,7 @@ pub struct Claim {
 
 impl Claim {
     /// Content that a partition always rejects: with ALREADY_EXISTS if it knows a conflicting
-    /// instance, otherwise with NOT_FOUND. Earlier releases reject it as invalid.
+    /// instance, otherwise with NOT_FOUND.
     pub fn into_probe(self) -> PastInstance {
         PastInstance {
             probe: Some(self),

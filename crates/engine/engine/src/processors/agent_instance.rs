@@ -5,7 +5,7 @@
 
 use skep_protocol::values::{AgentHistory, AgentInstance};
 use skep_protocol::{
-    AgentHistoryIntent, AgentInstanceIntent, Command, Feature, Intent, Key, RecordValue, Rejection,
+    AgentHistoryIntent, AgentInstanceIntent, Command, Intent, Key, RecordValue, Rejection,
 };
 
 use super::job_batch;
@@ -202,8 +202,7 @@ fn check_job(
         ))));
     }
     let is_held = jobs::get(p.txn, key)?.is_some_and(|stored| {
-        matches!(stored.state(), JobState::Activatable | JobState::Activated)
-            && stored.job.lease_token == *lease
+        stored.state() == JobState::Activated && stored.job.lease_token == *lease
     });
     if is_held && element.job_key != key {
         return Ok(Err(Rejection::invalid_argument(format!(
@@ -213,7 +212,7 @@ fn check_job(
     }
     if !is_held || lease.is_empty() {
         return Ok(Err(Rejection::not_found(format!(
-            "Expected element instance with key '{}' to have an active job with key '{key}' and the given lease token, but the job has ended or has another lease",
+            "Expected element instance with key '{}' to have an active job with key '{key}' and the given lease token, but the job is not activated or has another lease",
             element.key
         ))));
     }
@@ -245,6 +244,16 @@ fn create(
 ) -> Checked<AgentInstance> {
     if reporter.agent != 0 {
         return Ok(Err(already_associated(element, reporter)));
+    }
+    if element
+        .element()
+        .job()
+        .is_none_or(|job| job.agent_type.is_none())
+    {
+        return Ok(Err(Rejection::invalid_argument(format!(
+            "Expected to create an agent instance for element '{}', but it has no agent definition. Add 'zeebe:agentDefinition' to it",
+            element.element().id
+        ))));
     }
     let process = p.existing_instance(element.process_instance_key)?;
     p.instances
@@ -301,8 +310,7 @@ fn claim(
 /// Whether a report is from an earlier activation of its element instance's job.
 fn is_late(p: &Processing, element: &ElementInstance, report: &AgentInstance) -> Result<bool> {
     let (key, lease) = (Key(report.job_key), &report.job_lease_token);
-    Ok(p.supports(Feature::FullerRecords)
-        && element.job_key == key
+    Ok(element.job_key == key
         && job_batch::is_lease_of(lease, key)
         && report.history.len() <= AGENT_PENDING_ITEMS_MAX
         && jobs::get(p.txn, key)?.is_some_and(|it| it.job.lease_token != *lease))

@@ -1,7 +1,7 @@
 //! Handles messages from other partitions: their commands, each accepted once and in order, and
 //! acknowledgements of ours.
 
-use skep_protocol::{ChannelState, Command, Envelope, EnvelopeBody, Feature, Intent, PartitionId};
+use skep_protocol::{ChannelState, Command, Envelope, EnvelopeBody, Intent, PartitionId};
 
 use super::purge;
 use crate::behaviours::channel_resync::{reconcile, stamps_match};
@@ -30,10 +30,7 @@ pub(crate) fn receive(p: &mut Processing, envelope: &Envelope) -> Result<Receive
     if source == p.config.partition || !(1..=p.partition_count()?).contains(&source.0) {
         return Ok(Received::Nothing);
     }
-    let level = p.context.feature_level;
-    let other = envelope
-        .channel
-        .filter(|_| level.supports(Feature::ChannelResync));
+    let other = envelope.channel;
     if let Some(other) = &other {
         reconcile(p, source, other)?;
     }

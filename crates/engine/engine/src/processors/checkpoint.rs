@@ -1,8 +1,7 @@
 //! CHECKPOINT: creates checkpoints, records the outcome of their backups, and resets both.
 
 use skep_protocol::{
-    CheckpointId, CheckpointIntent, Command, Feature, Intent, Position, RecordValue, Rejection,
-    values,
+    CheckpointId, CheckpointIntent, Command, Intent, Position, RecordValue, Rejection, values,
 };
 
 use crate::limits;
@@ -48,8 +47,7 @@ fn create(p: &mut Processing, command: &Command, value: &values::Checkpoint) -> 
     };
     checkpoint::set(p.txn, created);
     let count = p.partition_count()?;
-    let is_recorded = count > p.config.message_partitions
-        && p.context.feature_level.supports(Feature::ClusterScaling);
+    let is_recorded = count > p.config.message_partitions;
     let backup = Backup {
         id,
         created_at: p.now(),

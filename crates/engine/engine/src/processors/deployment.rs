@@ -33,10 +33,6 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
 
 fn create(p: &mut Processing, command: &Command, deployment: &values::Deployment) -> Result<()> {
     let deployment = &*in_plain_utf8(deployment);
-    if let Some(rejection) = unreadable_for_others(deployment) {
-        refuse(p, command, deployment, rejection);
-        return Ok(());
-    }
     let checked = resources::check(p, deployment);
     let parsed = match checked.and_then(|parsed| order::check(p, &parsed).map(|()| parsed)) {
         Ok(parsed) => parsed,
@@ -65,22 +61,6 @@ fn create(p: &mut Processing, command: &Command, deployment: &values::Deployment
     };
     let distributed = Command::new(key, DeploymentIntent::Create, new);
     distribution::distribute(p, &distributed, &others)
-}
-
-/// Refuses what a broker of the first release could not read, if the gateway has not checked it: then
-/// that is of this release, and such a broker may lead this partition next.
-fn unreadable_for_others(deployment: &values::Deployment) -> Option<Rejection> {
-    if deployment.is_readable {
-        return None;
-    }
-    deployment.resources.iter().find_map(|resource| {
-        let name = &resource.resource_name;
-        let newer = skep_bpmn::newer_than_release(name, &resource.resource)?;
-        Some(Rejection::invalid_state(format!(
-            "Expected to deploy '{name}', but it has {newer}, which the gateway's version does not know; \
-             upgrade all brokers and gateways first"
-        )))
-    })
 }
 
 /// Converts models and forms to plain UTF-8, whatever encoding they were saved in, so that all later

@@ -8,9 +8,7 @@
 //! **Absent on purpose**: hashing the content. Gateways compute and verify the hash.
 
 use skep_protocol::values::{DOCUMENT_TRANSFER_BYTES, StoredDocument};
-use skep_protocol::{
-    Command, DocumentIntent, Feature, Intent, Key, RecordValue, Rejection, Response,
-};
+use skep_protocol::{Command, DocumentIntent, Intent, Key, RecordValue, Rejection, Response};
 use skep_state::Read;
 
 use crate::due::Due;
@@ -96,11 +94,6 @@ fn append(p: &mut Processing, range: &StoredDocument) -> Result<Answer> {
 }
 
 fn create(p: &mut Processing, document: &StoredDocument) -> Result<Answer> {
-    let document = &mut document.clone();
-    // The gateway always sends the tenants, because its knowledge of the level may be stale.
-    if !p.context.feature_level.supports(Feature::TenantDocuments) {
-        document.tenant_ids.clear();
-    }
     match &visible(p, document)?[..] {
         [] => commit(p, document),
         found if found.iter().any(|it| it.upload_id == document.upload_id) => {

@@ -8,9 +8,7 @@ use skep_identity::{Edit, Entry, Event, Kind};
 use skep_protocol::preview::Preview;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::Identity;
-use skep_protocol::{
-    Command, Feature, IdentityIntent, Intent, Key, RecordValue, Rejection, RejectionType,
-};
+use skep_protocol::{Command, IdentityIntent, Intent, Key, RecordValue, Rejection, RejectionType};
 use skep_state::Read;
 
 use crate::behaviours::{channel, distribution};
@@ -96,22 +94,14 @@ fn evaluate(
             .0
     };
     let mut edit = directory.edit(intent, value, &mut keys);
-    if let Ok(edit) = &mut edit {
+    // Only a directory that an earlier release has begun lacks the record.
+    if let Ok(edit) = &mut edit
+        && directory.head.version == 0
+        && intent != IdentityIntent::Replace
+        && !edit.events.is_empty()
+    {
         let protection = &mut edit.directory.head.protection;
-        if !p
-            .context
-            .feature_level
-            .supports(Feature::RecordedProtection)
-        {
-            // A restore can bring a kept directory to data of a lower level.
-            *protection = None;
-        } else if directory.head.version == 0
-            && intent != IdentityIntent::Replace
-            && !edit.events.is_empty()
-        {
-            // Only a directory that an earlier release has begun lacks the record.
-            protection.get_or_insert(directory.protection());
-        }
+        protection.get_or_insert(directory.protection());
     }
     p.remembered.directory = Some(directory);
     Ok(edit)

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use prost::Message;
 use skep_protocol::values::{self, ActivatedJob, IncidentErrorType, JobBatch, JobKind};
-use skep_protocol::{Command, Feature, JobBatchIntent, Key, RecordValue, Rejection, Tenant};
+use skep_protocol::{Command, JobBatchIntent, Key, RecordValue, Rejection, Tenant};
 use smallvec::SmallVec;
 
 use crate::behaviours::incidents::{self, Failure};
@@ -128,8 +128,7 @@ fn collect(
             continue;
         }
         p.tenant = Tenant::from_stored(&before.job.tenant);
-        let lacks_secrets = !batch.fills_secrets && !before.job.secret_references.is_empty();
-        if lacks_secrets || held.contains(&key.0) {
+        if held.contains(&key.0) {
             rotation.turn().leave();
             continue;
         }
@@ -230,8 +229,7 @@ fn activate(
     let stored = job.clone();
     let is_first_lease = !job.secret_references.is_empty()
         && before.job.lease_token.is_empty()
-        && !job.lease_token.is_empty()
-        && p.supports(Feature::FullerRecords);
+        && !job.lease_token.is_empty();
     job.variables = variables;
     if let Some(headers) = headers {
         job.custom_headers = headers;

@@ -3,8 +3,7 @@
 
 use skep_protocol::values::{BatchOperationCreation, BatchOperationType, HistoryDeletion};
 use skep_protocol::{
-    BatchOperationCreationIntent, Command, Feature, Intent, Key, ProcessIntent, RecordValue,
-    Rejection,
+    BatchOperationCreationIntent, Command, Intent, Key, ProcessIntent, RecordValue, Rejection,
 };
 
 use crate::behaviours::distribution;
@@ -53,10 +52,7 @@ pub(crate) fn delete_history(
     if search.is_empty() {
         return Ok(None);
     }
-    let key = match p.supports(Feature::FullerRecords) {
-        true => Some(p.next_key()?.0),
-        false => None,
-    };
+    let key = p.next_key()?.0;
     let definition = HistoryDeletion {
         resource_key: definition.0,
         is_decision: kind == BatchOperationType::DeleteDecisionInstance,
@@ -64,8 +60,8 @@ pub(crate) fn delete_history(
         dependents: None,
     };
     let creation = BatchOperationCreation {
-        batch_operation_key: key.unwrap_or_default(),
-        history_of: key.map(|_| Box::new(definition)),
+        batch_operation_key: key,
+        history_of: Some(Box::new(definition)),
         batch_operation_type: kind.into(),
         entity_filter: search.to_owned(),
         tenant_ids: Vec::from_iter((!p.tenant.is_default()).then(|| p.tenant.id().to_owned())),
@@ -73,5 +69,5 @@ pub(crate) fn delete_history(
     };
     let intent = BatchOperationCreationIntent::Create;
     p.follow_up(Command::new(Key::NONE, intent, creation));
-    Ok(key)
+    Ok(Some(key))
 }

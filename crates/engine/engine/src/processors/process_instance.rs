@@ -1,9 +1,7 @@
 //! PROCESS_INSTANCE: cancels instances, and executes the steps of element instances.
 
 use skep_bpmn::model::ElementKind;
-use skep_protocol::{
-    Command, Feature, Intent, Key, ProcessInstanceIntent, RecordValue, Rejection, values,
-};
+use skep_protocol::{Command, Intent, Key, ProcessInstanceIntent, RecordValue, Rejection, values};
 
 use crate::behaviours::{ad_hoc, calls, incidents, joins, lifecycle, listeners, subscriptions};
 use crate::elements;
@@ -70,13 +68,11 @@ fn cancel(p: &mut Processing, command: &Command) -> Result<()> {
         p.reject(command, Rejection::invalid_state(reason));
         return Ok(());
     }
-    if p.supports(Feature::FullerRecords) {
-        p.event(
-            command.key,
-            ProcessInstanceIntent::Canceling,
-            instance.value(),
-        );
-    }
+    p.event(
+        command.key,
+        ProcessInstanceIntent::Canceling,
+        instance.value(),
+    );
     lifecycle::schedule_termination(p, &instance);
     p.respond(
         command.key,

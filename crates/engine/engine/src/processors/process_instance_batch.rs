@@ -2,9 +2,7 @@
 //! next of very many start elements, or terminates the next children of a scope, which ends with them
 //! or goes on. Without a process instance, it deletes compensation subscriptions of an ended scope.
 
-use skep_protocol::{
-    Command, Feature, Intent, Key, ProcessInstanceBatchIntent, RecordValue, Rejection,
-};
+use skep_protocol::{Command, Intent, Key, ProcessInstanceBatchIntent, RecordValue, Rejection};
 
 use crate::behaviours::{ad_hoc, compensation, instances, lifecycle, repetitions};
 use crate::instances::ElementInstance;
@@ -32,9 +30,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
 
 /// Writes the event of a batch whose last portion has been processed.
 fn ended(p: &mut Processing, command: &Command, intent: ProcessInstanceBatchIntent) {
-    if p.supports(Feature::FullerRecords) {
-        p.event(command.key, intent, command.value.clone());
-    }
+    p.event(command.key, intent, command.value.clone());
 }
 
 fn activate(p: &mut Processing, command: &Command, scope: Key, index: i64) -> Result<()> {

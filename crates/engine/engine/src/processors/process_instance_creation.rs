@@ -161,6 +161,12 @@ fn find(
         found.ok_or_else(|| missing(format_args!("process ID '{id}' and version tag '{tag}'")))
     } else if !id.is_empty() && version >= 0 {
         let found = p.definitions.version(p.txn, &p.tenant, id, version)?;
+        if found.is_none()
+            && let Some(key) = deletions::draining_version(p, id, version)?
+            && let Some(process) = p.definitions.process(p.txn, key)?
+        {
+            return Ok(Err(deletions::draining(&process)));
+        }
         found.ok_or_else(|| missing(format_args!("process ID '{id}' and version '{version}'")))
     } else if !id.is_empty() {
         let found = p.definitions.latest(p.txn, &p.tenant, id)?;

@@ -2,9 +2,7 @@
 //! the others.
 
 use skep_protocol::values::BatchOperationType;
-use skep_protocol::{
-    Command, Feature, Key, RecordValue, Rejection, ResourceDeletionIntent, values,
-};
+use skep_protocol::{Command, Key, RecordValue, Rejection, ResourceDeletionIntent, values};
 
 use crate::behaviours::{deletions, distribution};
 use crate::processing::{Processing, Result};
@@ -36,25 +34,15 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
             false => Ok(()),
         };
     };
-    // Until all brokers know more, as earlier releases do.
-    if !deletion.is_distributed && !deletion.can_drain && deletions::is_in_use(p, &deletable)? {
-        let reason = format!(
-            "Expected to delete resource with key `{resource}` but there are still running instances"
-        );
-        p.reject(command, Rejection::invalid_state(reason));
-        return Ok(());
-    }
     let key = match deletion.is_distributed {
         true => command.key,
         false => p.next_key()?,
     };
     let is_decision = matches!(deletable, deletions::Deletable::Decisions(_));
-    let named = p
-        .supports(Feature::FullerRecords)
-        .then(|| deletable.type_and_id());
+    let (resource_type, resource_id) = deletable.type_and_id();
     let mut event = values::ResourceDeletion {
-        resource_type: named.map(|it| it.0.to_owned()),
-        resource_id: named.map(|it| it.1.to_owned()),
+        resource_type: Some(resource_type.to_owned()),
+        resource_id: Some(resource_id.to_owned()),
         is_decision: (!deletion.decision_history.is_empty()).then_some(is_decision),
         ..deletion.clone()
     };
@@ -72,6 +60,7 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     }
     let distributed = values::ResourceDeletion {
         is_distributed: true,
+        can_drain: true,
         ..deletion.clone()
     };
     let distributed = Command::new(key, ResourceDeletionIntent::Delete, distributed);

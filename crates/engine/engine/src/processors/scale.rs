@@ -11,8 +11,8 @@ mod events;
 use skep_protocol::routing::{DEPLOYMENT_PARTITION, message_partition};
 use skep_protocol::values::Scale;
 use skep_protocol::{
-    CheckpointId, Command, Feature, Growth, Intent, Key, MessageIntent, PartitionId, Position,
-    RecordValue, Rejection, RejectionType, ScaleIntent,
+    CheckpointId, Command, Growth, Intent, Key, MessageIntent, PartitionId, Position, RecordValue,
+    Rejection, RejectionType, ScaleIntent,
 };
 
 use crate::behaviours::{distribution, growth as steps};
@@ -112,12 +112,6 @@ fn misrouted(p: &mut Processing, command: &Command) -> Result<Option<Rejection>>
 /// Begins a growth unless the cluster has that count or another growth runs, and answers with the
 /// progress.
 fn scale_up(p: &mut Processing, command: &Command, wanted: u32) -> Result<()> {
-    if !p.context.feature_level.supports(Feature::ClusterScaling) {
-        let reason =
-            "Expected a cluster at feature level 4 to add partitions to. Upgrade all brokers first";
-        p.reject(command, Rejection::invalid_state(reason));
-        return Ok(());
-    }
     if wanted > GROWN_PARTITIONS_MAX {
         let reason = format!("Expected at most {GROWN_PARTITIONS_MAX} partitions, not {wanted}");
         p.reject(command, Rejection::invalid_argument(reason));

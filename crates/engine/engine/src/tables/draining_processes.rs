@@ -8,7 +8,7 @@ use prost::Message;
 use skep_protocol::{Key, PartitionId};
 use skep_state::{Read, StateError, TableKey, Txn};
 
-use super::{delete as delete_value, insert, prefix, put, read};
+use super::{delete as delete_value, insert, keys_with_prefix, last_field, prefix, put, read};
 
 /// A deleted process.
 #[derive(Clone, PartialEq, Message)]
@@ -37,6 +37,12 @@ pub(crate) fn begin(txn: &mut dyn Txn, definition: Key, partitions: u32, history
 /// Whether some partition has yet to report.
 pub(crate) fn contains(state: &dyn Read, definition: Key) -> Result<bool, StateError> {
     Ok(read::<Draining>(state, &key(definition))?.is_some())
+}
+
+/// The definitions for which some partition has yet to report.
+pub(crate) fn all(state: &dyn Read) -> Result<Vec<Key>, StateError> {
+    let keys = keys_with_prefix(state, &TableKey::new(prefix::DRAINING_PROCESSES))?;
+    Ok(keys.iter().map(|key| last_field(key)).collect())
 }
 
 /// What the report of a partition changes.

@@ -459,26 +459,3 @@ fn a_message_start_event_needs_a_name_without_variables() {
     );
     assert!(rejection.reason.contains("n-start"), "{}", rejection.reason);
 }
-
-#[test]
-fn gateways_of_the_first_release_cannot_deploy_newer_models() {
-    let mut world = World::new(1, 0);
-    let mut deploy = |content: &str| {
-        let value = values::Deployment {
-            resources: vec![values::DeploymentResource {
-                resource_name: "agent.bpmn".to_owned(),
-                resource: content.as_bytes().to_vec(),
-            }],
-            ..Default::default()
-        };
-        let create = Command::new(Key::NONE, DeploymentIntent::Create, value);
-        world.client(1, create).unwrap_err().reason
-    };
-    let newer = deploy("<adHocSubProcess/>");
-    assert!(
-        newer.contains("upgrade all brokers and gateways"),
-        "{newer}"
-    );
-    let invalid = deploy("<process/>");
-    assert!(!invalid.contains("upgrade"), "{invalid}");
-}

@@ -1,15 +1,14 @@
-//! Models that brokers below feature level 4 reject.
+//! Models with rare syntax, an early namespace or a large size.
 
 use skep_bpmn::builder::ProcessBuilder;
-use skep_protocol::{Command, DeploymentIntent, FeatureLevel, Key, Position, values};
+use skep_protocol::{Command, DeploymentIntent, Key, Position, values};
 
 use super::evaluate::Evaluator;
 use crate::processors::deployment;
 
-fn refusal(level: FeatureLevel, name: &str, xml: &str) -> Option<String> {
+fn refusal(name: &str, xml: &str) -> Option<String> {
     let (mut evaluator, mut content) = (Evaluator::new(1, 1), Default::default());
     let mut p = evaluator.begin(&mut content, 0, Position(1));
-    p.context.feature_level = level;
     let value = values::Deployment {
         resources: vec![values::DeploymentResource {
             resource_name: name.to_owned(),
@@ -36,7 +35,7 @@ fn decision(schema: &str, text: &str) -> String {
 }
 
 #[test]
-fn extended_models_need_level_4() {
+fn extended_models_are_deployed() {
     let process = |source| {
         ProcessBuilder::new("p")
             .start()
@@ -57,14 +56,6 @@ fn extended_models_need_level_4() {
         ("d.dmn", decision("dmn11", "1")),
         ("d.dmn", decision("dmn", "1") + &" ".repeat(2 << 20)),
     ] {
-        let reason = refusal(FeatureLevel::V3, name, &xml).unwrap();
-        assert!(reason.contains("feature level 4"), "{reason}");
-        assert_eq!(refusal(FeatureLevel::V4, name, &xml), None);
-    }
-    for (name, xml) in [
-        ("p.bpmn", process("={a: 1}")),
-        ("d.dmn", decision("dmn", "1")),
-    ] {
-        assert_eq!(refusal(FeatureLevel::V3, name, &xml), None);
+        assert_eq!(refusal(name, &xml), None);
     }
 }

@@ -464,10 +464,7 @@ fn one_growth_runs_at_a_time_and_repetitions_write_nothing() {
     let mut world = World::new(1, 0);
     assert!(is_scaled(&mut world, 1));
     assert!(scale_up(&mut world, u32::MAX).is_err());
-    world.partitions[0].evaluator.feature_level = FeatureLevel::V3;
-    assert!(scale_up(&mut world, 2).is_err());
     assert_eq!(world.content(1).count(prefix::GROWTH), 0);
-    world.partitions[0].evaluator.feature_level = FeatureLevel::V4;
     bootstrap(&mut world, 3, 1);
     assert!(!is_scaled(&mut world, 2));
     let records = world.partition(1).records.len();

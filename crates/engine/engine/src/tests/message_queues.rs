@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use skep_protocol::access::{Grants, IdSet, Permission, ResourceType, Rights};
 use skep_protocol::{
-    Command, FeatureLevel, Key, MessageCorrelationIntent, MessageIntent, MessageSubscriptionIntent,
+    Command, Key, MessageCorrelationIntent, MessageIntent, MessageSubscriptionIntent,
     ProcessInstanceIntent, ProcessInstanceMigrationIntent, ProcessIntent,
     ProcessMessageSubscriptionIntent, RecordValue, RejectionType, RequestId, Tenant, values,
 };
@@ -356,17 +356,4 @@ fn gateway_can_tell_when_a_message_has_left_its_queue() {
         assert_eq!(tried.is_ok(), is_queued);
         world.settle();
     }
-}
-
-#[test]
-fn nothing_is_queued_below_level_4() {
-    let (mut world, _) = waiting(&boundary("wait"), &[2], 0);
-    world.partitions[0].evaluator.feature_level = FeatureLevel::V3;
-    burst(&mut world, 2);
-    assert_no_queue(&world);
-    world.partitions[0].evaluator.feature_level = FeatureLevel::V4;
-    world.settle();
-    burst(&mut world, 2);
-    world.settle();
-    assert_eq!(received(&world, 2), [1, 1, 2]);
 }

@@ -384,18 +384,13 @@ fn a_refused_message_goes_to_the_next_instance_of_the_process() {
 }
 
 #[test]
-fn below_level_4_a_refused_message_that_is_gone_is_dropped() {
+fn refused_message_without_a_delivery_is_dropped_if_gone() {
     let mut side = Side::new();
-    side.world.partitions[0].evaluator.feature_level = skep_protocol::FeatureLevel::V3;
+    // Releases before 0.2.0 recorded no deliveries.
+    let (gone, _) = side.publish_m(0);
     side.open(1, "p", true);
     side.open(2, "p", true);
-    let (never_buffered, _) = side.publish_m(0);
-    assert_eq!(side.answer(REJECT, 1, "p", never_buffered), NOBODY);
-    let (expired, correlated) = side.publish_m(100);
-    assert_eq!(correlated, [2]);
-    side.world.time += 100;
-    side.open(3, "p", true);
-    assert_eq!(side.answer(REJECT, 2, "p", expired), NOBODY);
+    assert_eq!(side.answer(REJECT, 1, "p", gone), NOBODY);
 }
 
 #[test]

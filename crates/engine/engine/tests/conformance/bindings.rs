@@ -9,7 +9,7 @@ use skep_protocol::{
 };
 
 use crate::harness::Harness;
-use crate::helpers::{delete, values_of};
+use crate::helpers::{delete, deploy_unchecked, values_of};
 
 /// A process with a call activity.
 fn caller(id: &str, binding: &str) -> String {
@@ -112,7 +112,7 @@ fn deployment_binding_calls_the_process_deployed_together() {
 #[test]
 fn a_process_that_came_with_another_deployment_is_not_called() {
     let mut harness = Harness::with(&called("", "work"));
-    let deployment = deploy(&mut harness, &[("p.bpmn", &caller("p", DEPLOYMENT))]);
+    let deployment = deploy_unchecked(&mut harness, "p", &caller("p", DEPLOYMENT));
     let instance = harness.create("p", "{}");
     let message = format!(
         "Expected to call process with BPMN process id 'called' with binding type 'deployment', but no such process found \
@@ -167,7 +167,7 @@ fn deployment_binding_evaluates_the_decision_deployed_together() {
     deploy(&mut harness, &[("d.dmn", &decision("", "second"))]);
     harness.create("p", "{}");
     assert_eq!(outputs(&harness), [r#""first""#]);
-    let alone = deploy(&mut harness, &[("q.bpmn", &decider("q", DEPLOYMENT))]);
+    let alone = deploy_unchecked(&mut harness, "q", &decider("q", DEPLOYMENT));
     harness.create("q", "{}");
     let message = format!(
         "Expected to evaluate decision 'd' with binding type 'deployment', but no such decision found in the deployment \
@@ -198,7 +198,8 @@ fn a_decision_with_a_tag_is_evaluated_the_latest_of_several() {
 
 #[test]
 fn migrated_instance_uses_the_deployment_of_its_target() {
-    let mut harness = Harness::with(&caller("p", DEPLOYMENT));
+    let mut harness = Harness::new();
+    deploy_unchecked(&mut harness, "p", &caller("p", DEPLOYMENT));
     let instance = harness.create("p", "{}");
     let incident = harness.incidents()[0].0;
     let caller =

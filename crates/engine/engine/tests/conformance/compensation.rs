@@ -404,7 +404,8 @@ fn the_event_goes_on_when_a_handler_is_interrupted() {
         .error_boundary("caught", "undo-the-task", "E")
         .end_at("failed")
         .xml();
-    let mut harness = Harness::with(&xml);
+    let mut harness = Harness::new();
+    crate::helpers::deploy_unchecked(&mut harness, "p", &xml);
     harness.create("p", "{}");
     harness.work("work", "{}");
     let job = harness.job("undo");

@@ -130,30 +130,6 @@ fn a_process_with_instances_drains_and_then_is_gone() {
 }
 
 #[test]
-fn earlier_gateways_cannot_delete_a_process_with_instances() {
-    let mut harness = Harness::with(&version("one"));
-    let key = processes(&harness)[0];
-    harness.create("p", "{}");
-    let value = values::ResourceDeletion {
-        resource_key: key.0,
-        ..Default::default()
-    };
-    let delete = Command::new(Key::NONE, ResourceDeletionIntent::Delete, value);
-    let (kind, reason) = refusal(harness.ask(delete.clone()));
-    assert_eq!(kind, RejectionType::InvalidState);
-    assert_eq!(
-        reason,
-        format!(
-            "Expected to delete resource with key `{key}` but there are still running instances"
-        )
-    );
-    harness.work("one", "{}");
-    harness.ask(delete).unwrap();
-    assert!(harness.events(ProcessIntent::Draining).is_empty());
-    harness.assert_clean();
-}
-
-#[test]
 fn a_called_instance_keeps_its_definition() {
     let caller = ProcessBuilder::new("caller")
         .start()

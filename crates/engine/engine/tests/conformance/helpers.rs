@@ -16,6 +16,31 @@ pub fn created(process: &ProcessBuilder, variables: &str) -> (Harness, Key) {
     (harness, instance)
 }
 
+/// Adds the first version of a process that is no longer valid, as an earlier release has deployed
+/// it: a distributed deployment is not validated. Returns the key of the deployment.
+pub fn deploy_unchecked(harness: &mut Harness, id: &str, xml: &str) -> Key {
+    let key = Key::new(skep_protocol::PartitionId(1), 1 << 30);
+    let deployment = values::Deployment {
+        resources: vec![values::DeploymentResource {
+            resource_name: "earlier.bpmn".to_owned(),
+            resource: xml.into(),
+        }],
+        processes: vec![values::ProcessMetadata {
+            bpmn_process_id: id.to_owned(),
+            version: 1,
+            process_definition_key: key.0 + 1,
+            resource_name: "earlier.bpmn".to_owned(),
+            ..Default::default()
+        }],
+        ..Default::default()
+    };
+    assert!(harness.try_deploy(xml).is_err(), "the model is valid");
+    let intent = skep_protocol::DeploymentIntent::Create;
+    harness.request(Command::new(key, intent, deployment));
+    harness.settle();
+    key
+}
+
 /// Type and reason of a rejection.
 pub fn refusal(answer: ResponseResult) -> (RejectionType, String) {
     let rejection = answer.unwrap_err();

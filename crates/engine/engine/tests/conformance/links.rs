@@ -76,7 +76,8 @@ fn a_catch_event_of_another_scope_is_another_one() {
     let xml = ProcessBuilder::new("p")
         .xml()
         .replace("</bpmn:process>", &format!("{outer}</bpmn:process>"));
-    let mut harness = Harness::with(&xml);
+    let mut harness = Harness::new();
+    crate::helpers::deploy_unchecked(&mut harness, "p", &xml);
     harness.create("p", "{}");
     let trace = harness.trace();
     let at = |event: &str| trace.iter().position(|traced| traced == event).unwrap();

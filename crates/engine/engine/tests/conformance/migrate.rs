@@ -446,11 +446,11 @@ fn a_token_that_waits_at_a_mapped_join_goes_along() {
     assert_refused(&from, &to, &[("a", "b")], kind, unmapped);
     let mapping = [("a", "b"), ("join", "join")];
     let other = joined("q", "b", "split");
-    let lost = "taken sequence flow 'flow_fork_join_4' has no counterpart that leads to gateway";
-    assert_refused(&from, &other, &mapping, kind, lost);
-    let flow = ("flow_fork_join_4", "flow_split_join_4");
-    let with_flow = [mapping[0], mapping[1], flow];
-    for (to, mapping) in [(to, &mapping[..]), (other, &with_flow[..])] {
+    let unmapped = "taken sequence flow 'flow_fork_join_4' to gateway with id 'join' is not mapped";
+    assert_refused(&from, &to, &mapping, kind, unmapped);
+    let with_flow = |goal| [mapping[0], mapping[1], ("flow_fork_join_4", goal)];
+    for (to, goal) in [(to, "flow_fork_join_4"), (other, "flow_split_join_4")] {
+        let mapping = &with_flow(goal);
         let (mut harness, instance, target) = prepared(&from, &to, "{}");
         migrate(&mut harness, instance, target, mapping).unwrap();
         harness.work("work", "{}");

@@ -254,10 +254,6 @@ fn a_job_says_where_its_secrets_belong() {
         .unwrap();
     set(&mut harness, "", "plain", r#""camunda.secrets.D""#);
     harness.create("p", r#"{"a": "camunda.secrets.E"}"#);
-    assert!(
-        harness.activate("t", 1).is_empty(),
-        "that gateway can't put them in"
-    );
     let (job, value) = activate_with_secrets(&mut harness).remove(0);
     assert_eq!(
         value.secret_references,

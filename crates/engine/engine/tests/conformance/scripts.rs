@@ -53,3 +53,23 @@ fn a_failing_script_is_an_incident_that_can_be_resolved() {
     assert!(harness.happened("p COMPLETED"));
     harness.assert_clean();
 }
+
+#[test]
+fn a_deployed_loop_of_scripts_keeps_running() {
+    let xml = ProcessBuilder::new("p")
+        .start()
+        .element("scriptTask", "count", "")
+        .extension(r#"<zeebe:script expression="=n + 1" resultVariable="n"/>"#)
+        .exclusive_gateway("enough")
+        .condition("=n < 3")
+        .connect_to("count")
+        .move_to("enough")
+        .default_flow()
+        .end()
+        .xml();
+    let mut harness = Harness::new();
+    crate::helpers::deploy_unchecked(&mut harness, "p", &xml);
+    harness.create("p", r#"{"n":0}"#);
+    assert_eq!(harness.count("count COMPLETED"), 3);
+    assert!(harness.happened("p COMPLETED"));
+}

@@ -229,9 +229,9 @@ fn instance_that_is_not_traced_changes_nothing() {
 }
 
 #[test]
-fn ids_depend_on_the_seed_and_need_the_feature_level() {
+fn ids_depend_on_the_seed() {
     let harness = with_call(rules(), "model");
-    let first_span = |traceparent, seed, feature_level| {
+    let first_span = |traceparent, seed| {
         let mut engine = Engine::new(EngineConfig {
             partition: PartitionId(1),
             partition_count: 1,
@@ -246,7 +246,7 @@ fn ids_depend_on_the_seed_and_need_the_feature_level() {
             seed,
             first_position: Position(1_000),
             key_floor: 0,
-            feature_level,
+            feature_level: FeatureLevel::LATEST,
             runaway: None,
             is_long_chain: false,
         };
@@ -258,13 +258,11 @@ fn ids_depend_on_the_seed_and_need_the_feature_level() {
         let spans = spans(&outcome.unwrap().records);
         spans.first().map(|(_, span)| span.context.clone())
     };
-    let in_two_clusters =
-        |parent| [1, 2].map(|seed| first_span(parent, seed, FeatureLevel::V4).unwrap());
+    let in_two_clusters = |parent| [1, 2].map(|seed| first_span(parent, seed).unwrap());
     let [one, other] = in_two_clusters(None);
     assert_ne!(one.trace_id(), other.trace_id());
     let [one, other] = in_two_clusters(Some(CALLER));
     assert_ne!(one.span_id, other.span_id);
-    assert_eq!(first_span(None, 1, FeatureLevel::V3), None);
 }
 
 #[test]

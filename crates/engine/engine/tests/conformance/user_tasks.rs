@@ -475,8 +475,9 @@ fn a_form_can_be_bound_to_its_deployment_or_to_a_tag() {
     assert!(harness.incidents().is_empty());
     harness.deploy(&by_tag("other"));
     harness.create("p", "{}");
-    let deployment = harness.deploy_resources(&[("p.bpmn", &with)]).unwrap().key;
-    harness.create("p", "{}");
+    let alone = with.replace(r#"id="p""#, r#"id="q""#);
+    let deployment = crate::helpers::deploy_unchecked(&mut harness, "q", &alone);
+    harness.create("q", "{}");
     let messages = [
         "Expected to use a form with id 'f' and version tag 'other', but no such form found. \
          To resolve the incident, deploy a form with the given id and version tag."

@@ -20,7 +20,7 @@ use crate::ast::{Arena, Node, NodeId, Program};
 use crate::boxed::Boxed;
 use crate::dialect::Dialect;
 use crate::error::{ParseError, ParseErrorCause};
-use crate::lexer::{Lexer, Token, TokenKind, invalid, is_java_letter, position};
+use crate::lexer::{Lexer, Token, TokenKind, invalid, position};
 use crate::limits::{EXPRESSION_DEPTH_MAX, NAMES_TRIED_MAX, NODES_MAX, SOURCE_BYTES_MAX};
 use names::SpacedNames;
 use scopes::Frame;
@@ -58,7 +58,6 @@ pub(crate) struct Parser<'s> {
     /// Total length of the texts so far.
     source_bytes: usize,
     optional_variables: usize,
-    extended_syntax: Option<&'static str>,
 }
 
 /// Whether `for`, `some`, `every`, `if`, `between` and `of` can be variables.
@@ -169,7 +168,6 @@ impl<'s> Parser<'s> {
             keywords,
             source_bytes: source.len(),
             optional_variables: 0,
-            extended_syntax: None,
         };
         names.iter().for_each(|name| parser.know(name));
         parser
@@ -187,14 +185,10 @@ impl<'s> Parser<'s> {
             variables,
             names_tried: self.names_tried,
             optional_variables: self.optional_variables,
-            extended_syntax: self.extended_syntax,
         }
     }
 
     fn add(&mut self, node: Node) -> Parsed<NodeId> {
-        if self.arena.nodes.len() >= NODES_MAX {
-            self.extended_syntax = Some("an expression with very many parts");
-        }
         if self.arena.nodes.len() >= NODES_MAX + self.source_bytes / 2 {
             return Err(self.invalid_at(self.token.start, "the expression has too many parts"));
         }
@@ -219,9 +213,6 @@ impl<'s> Parser<'s> {
 
     fn advance(&mut self) -> Parsed<()> {
         self.token = self.lexer.next()?;
-        if self.token.kind == TokenKind::Name && self.text(self.token).contains(is_java_letter) {
-            self.extended_syntax = Some("a name with a currency or unit sign");
-        }
         Ok(())
     }
 

@@ -6,7 +6,7 @@ use super::{Keywords, Parsed, Parser};
 use crate::ast::{FunctionDefinition, Iteration, Judgement, Node, NodeId, Parameter};
 use crate::builtins;
 use crate::dialect::Dialect;
-use crate::lexer::{TokenKind, is_java_letter, is_name_part, is_name_start, is_space, unescape};
+use crate::lexer::{TokenKind, unescape};
 use crate::temporal::parse_literal;
 use crate::value::Value;
 
@@ -87,7 +87,6 @@ impl Parser<'_> {
             "false" => Value::Boolean(false),
             "null" => Value::Null,
             _ if self.keywords == Keywords::Contextual && self.is_keyword_as_variable()? => {
-                self.extended_syntax = Some("a keyword as the name of a variable");
                 return self.name();
             }
             "if" => return self.conditional(),
@@ -306,10 +305,6 @@ impl Parser<'_> {
         };
         self.advance()?;
         if let Some(key) = bare {
-            if !is_standard_name(key) {
-                self.extended_syntax =
-                    Some("an unquoted context key with a symbol or a leading digit");
-            }
             return Ok(Some(key.into()));
         }
         match self.token.kind {
@@ -322,14 +317,4 @@ impl Parser<'_> {
             _ => self.new_name(&[":"]).map(Some),
         }
     }
-}
-
-/// Whether the standard allows a key without quotes.
-fn is_standard_name(key: &str) -> bool {
-    let is_allowed =
-        |c| is_name_part(c) && !is_java_letter(c) || is_space(c) || "+-*/.'".contains(c);
-    key.starts_with(is_name_start)
-        && key.chars().all(is_allowed)
-        && !key.contains("..")
-        && !key.contains("**")
 }

@@ -97,23 +97,18 @@ fn limits_never_yield_null() {
 }
 
 #[test]
-fn extended_syntax_is_reported() {
-    let is_extended = |source| {
-        Expression::parse(source)
-            .unwrap()
-            .extended_syntax()
-            .is_some()
-    };
-    for source in ["{200: 1}", "{a: 1, #b: 2}", "every + 1", "of", "£"] {
-        assert!(is_extended(source), "{source}");
-    }
+fn unusual_keys_and_names_are_parsed() {
     for source in [
+        "{200: 1}",
+        "{a: 1, #b: 2}",
+        "every + 1",
+        "of",
+        "£",
         "{a-b c: 1}",
-        r#"{"200": 1}"#,
         "a.every",
         "for return value in [1] return 1",
     ] {
-        assert!(!is_extended(source), "{source}");
+        Expression::parse(source).expect(source);
     }
 }
 

@@ -91,32 +91,6 @@ fn fields_of_elements_speak_of_one_element() {
 }
 
 #[test]
-fn only_new_operators_need_new_brokers() {
-    let is_extended = |entry: &str| {
-        filtered(&format!(r#"{{"variables":[{entry}]}}"#))
-            .unwrap()
-            .has_extended_tests()
-    };
-    for value in [
-        r#""1""#,
-        r#"{"$neq":"1","$like":"a*"}"#,
-        r#"{"$exists":false}"#,
-    ] {
-        assert!(
-            !is_extended(&format!(r#"{{"name":"x","value":{value}}}"#)),
-            "{value}"
-        );
-    }
-    for value in [r#"{"$gt":1}"#, r#"{"$ilike":"a"}"#, r#"{"$matches":"a"}"#] {
-        assert!(
-            is_extended(&format!(r#"{{"name":"x","value":{value}}}"#)),
-            "{value}"
-        );
-    }
-    assert!(is_extended(r#"{"path":"x","value":"1"}"#));
-}
-
-#[test]
 fn an_error_message_is_found_by_a_phrase() {
     let Condition::All(all) = filtered(r#"{"errorMessage":"no *"}"#).unwrap() else {
         panic!("conditions are joined");

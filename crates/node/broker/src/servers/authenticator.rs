@@ -55,11 +55,11 @@ fn options(config: OidcConfig) -> OidcOptions {
             }),
         }),
         claims: ClaimMapping {
-            names: config.username_claim.map(|username| NameClaims {
-                username,
+            names: NameClaims {
+                username: config.username_claim,
                 client_id: config.client_id_claim,
                 prefers_username: config.prefers_username,
-            }),
+            },
             groups: config.groups_claim,
             required: config.required_claims,
         },

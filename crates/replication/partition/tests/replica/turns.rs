@@ -19,8 +19,7 @@ fn with_endless_loop() -> Place {
     let xml = ProcessBuilder::new("p")
         .start()
         .exclusive_gateway("again")
-        .element("scriptTask", "step", "")
-        .extension(r#"<zeebe:script expression="=1" resultVariable="one"/>"#)
+        .exclusive_gateway("step")
         .connect_to("again")
         .xml();
     let mut place = Place::new(&[]);
@@ -120,11 +119,8 @@ fn new_leader_keeps_the_turns_between_processes() {
     place.lead();
     for (id, count) in [("busy", 20), ("quiet", 1)] {
         let process = ProcessBuilder::new(id).start().timer_catch("wait", "PT1S");
-        let process = process
-            .exclusive_gateway("again")
-            .element("scriptTask", "step", "");
-        let script = r#"<zeebe:script expression="=1" resultVariable="one"/>"#;
-        place.deploy(&process.extension(script).connect_to("again").xml());
+        let process = process.exclusive_gateway("again").exclusive_gateway("step");
+        place.deploy(&process.connect_to("again").xml());
         start(&mut place, id, count);
     }
     place.now += 1_000;

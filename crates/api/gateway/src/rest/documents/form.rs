@@ -94,10 +94,7 @@ impl Form {
             Expected::Several => (false, None),
         };
         let mut room = config.max_message_size;
-        let streamed = match documents.are_replicated().await? {
-            true => config.max_document_size.saturating_mul(PARTS_MAX as u64),
-            false => 0,
-        };
+        let streamed = config.max_document_size.saturating_mul(PARTS_MAX as u64);
         let limit = streamed.saturating_add(room as u64);
         let mut parts = PartStream::new(self.0, self.1, config.request_timeout, limit);
         let mut received = Received::default();

@@ -90,7 +90,7 @@ impl PartStream {
         }
         if self.received > self.limit {
             let detail = format!(
-                "Expected a body of at most {} bytes. The limit follows from documents.maxSize, or from maxMessageSize until all brokers are upgraded",
+                "Expected a body of at most {} bytes. The limit follows from documents.maxSize",
                 self.limit
             );
             return Err(Problem::of_http(StatusCode::PAYLOAD_TOO_LARGE, detail));

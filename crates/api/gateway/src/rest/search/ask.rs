@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use futures::future::try_join_all;
-use skep_dispatch::{Brokers, Queries, feature_gate};
+use skep_dispatch::{Brokers, Queries};
 use skep_protocol::access::{IdSet, Rights};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
-use skep_protocol::{Feature, Key, PartitionId};
+use skep_protocol::{Key, PartitionId};
 use skep_query::{
     Answer, Condition, Count, Entity, Found, Group, Item, Question, Search, Summarize, Summary,
     Test, Value, access,
@@ -21,7 +21,6 @@ use skep_query::{
 use tokio::time::timeout;
 
 use super::row::{Row, Truncation, present};
-use crate::failure::Failure;
 use crate::rest::incomplete::{Incomplete, restoring};
 use crate::rest::problem::Problem;
 
@@ -112,25 +111,12 @@ impl Indexes {
         Ok(all.into_iter().find(of_key))
     }
 
-    /// Fails while a broker may lack timers, messages and job phases in its index.
-    pub fn require_waits(&self) -> Result<(), Failure> {
-        let subject = || "A search for timers, messages or job phases".to_owned();
-        Ok(feature_gate::require(
-            self.brokers.feature_level(),
-            Feature::WaitManagement.level(),
-            subject,
-        )?)
-    }
-
     /// Asks one partition, within the time limit.
     pub async fn ask(
         &self,
         partition: PartitionId,
         question: &Question,
     ) -> Result<Answer, Problem> {
-        if question.is_about_waits() {
-            self.require_waits()?;
-        }
         let time_limit = self.time_limit;
         let restricted = self
             .rights

@@ -9,7 +9,6 @@ mod messages;
 use std::collections::HashMap;
 
 use serde_json::{Map, Value as Json, json};
-use skep_protocol::Feature;
 use skep_query::cause::SEPARATOR;
 use skep_query::limits::NAMES_MAX;
 use skep_query::{
@@ -36,16 +35,12 @@ const EXAMPLE: &str = "example";
 pub async fn get_cause_statistics(call: Call) -> Answered {
     let request = ListRequest::read(&call.body, &[INCIDENTS, INSTANCES, FIRST, LAST])?;
     let condition = request.condition(Entity::Incident, &[])?;
-    let mut names = vec!["processDefinitionId", "elementId"];
-    // Brokers of earlier releases refuse these fields.
-    if call
-        .indexes
-        .brokers
-        .feature_level()
-        .supports(Feature::SearchLabels)
-    {
-        names.extend(["processLabel", "elementLabel"]);
-    }
+    let names = [
+        "processDefinitionId",
+        "elementId",
+        "processLabel",
+        "elementLabel",
+    ];
     let mut causes = summarize(
         &call.indexes,
         condition.clone(),

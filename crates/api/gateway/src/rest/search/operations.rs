@@ -4,7 +4,6 @@
 //! items are counted. The reported counts are a lower bound: items expire before their operation.
 
 use serde_json::Value as Json;
-use skep_protocol::Feature;
 use skep_query::{Condition, Entity, Summarize, Summary, Test, Value};
 
 use super::ask::Indexes;
@@ -45,23 +44,14 @@ fn key_of(operation: &Json) -> Option<Value> {
 async fn count_items(indexes: &Indexes, operations: &mut [Json]) -> Result<(), Problem> {
     let entity = Entity::BatchOperationItem;
     let keys = operations.iter().filter_map(key_of).collect();
-    let mut query = Summarize {
+    let query = Summarize {
         entity: entity.schema().name.to_owned(),
         condition: Condition::Field(KEY.to_owned(), Test::OneOf(keys)),
-        by: vec![KEY.to_owned(), "state".to_owned()],
+        by: [KEY, "state", "failedAgain"].map(str::to_owned).into(),
         time: "processedDate".to_owned(),
         distinct: KEY.to_owned(),
-        names: Vec::new(),
+        names: vec!["processDefinitionId".to_owned()],
     };
-    // Brokers of earlier releases refuse these fields.
-    if indexes
-        .brokers
-        .feature_level()
-        .supports(Feature::SearchLabels)
-    {
-        query.by.push("failedAgain".to_owned());
-        query.names.push("processDefinitionId".to_owned());
-    }
     let groups = indexes.summarize(entity, query).await?;
     for operation in operations {
         let key = key_of(operation);

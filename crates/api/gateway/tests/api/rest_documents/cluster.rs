@@ -25,7 +25,6 @@ type Network = Box<dyn FnMut(&mut Partitions, PartitionId, &Command) -> Answer +
 
 pub struct Partitions {
     pub states: Vec<(Engine, Overlay)>,
-    pub level: FeatureLevel,
     pub time: i64,
     pub records: Vec<Record>,
     pub network: Option<Network>,
@@ -100,7 +99,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    pub fn new(level: FeatureLevel) -> Cluster {
+    pub fn new() -> Cluster {
         let state = |partition| {
             let engine = Engine::new(EngineConfig {
                 partition: PartitionId(partition),
@@ -115,7 +114,6 @@ impl Cluster {
         };
         let partitions = Arc::new(Mutex::new(Partitions {
             states: vec![state(1), state(2)],
-            level,
             time: 1,
             records: Vec::new(),
             network: None,
@@ -123,7 +121,6 @@ impl Cluster {
         let shared = Arc::clone(&partitions);
         let fake = Fake::new(2, move |partition, command| {
             let mut partitions = shared.lock().unwrap();
-            assert!(partitions.level >= FeatureLevel::V3);
             let Some(mut network) = partitions.network.take() else {
                 return partitions.execute(partition, command);
             };
@@ -156,7 +153,7 @@ impl Cluster {
     }
 }
 
-/// A gateway that does not wait long for the feature level.
+/// A gateway that does not wait long for an answer.
 pub fn with_directory(directory: Option<&Path>) -> GatewayConfig {
     GatewayConfig {
         documents: directory.map(Path::to_owned),
@@ -167,7 +164,7 @@ pub fn with_directory(directory: Option<&Path>) -> GatewayConfig {
 
 impl Brokers for Cluster {
     fn feature_level(&self) -> FeatureLevel {
-        self.lock().level
+        FeatureLevel::LATEST
     }
 
     fn execute<'a>(

@@ -4,22 +4,32 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde_json::json;
 use skep_gateway::{finish_document_import, import_documents};
-use skep_protocol::{DocumentIntent, FeatureLevel};
+use skep_protocol::DocumentIntent;
 use tempfile::{TempDir, tempdir};
 
 use super::cluster::{Cluster, with_directory};
 use super::{content, status, upload};
 use crate::support::rest::Rest;
 
+/// Writes a document as release 0.1.1 did.
+fn write(directory: &Path, id: &str, text: &str, expires_at: Option<i64>) {
+    let line = json!({
+        "version": 1, "documentId": id, "contentHash": blake3::hash(text.as_bytes()).to_string(),
+        "size": text.len(), "metadata": {"contentType": "text/plain", "expiresAt": expires_at},
+    });
+    let path = directory.join(format!("{}.document", blake3::hash(id.as_bytes())));
+    std::fs::write(path, format!("{line}\n{text}")).unwrap();
+}
+
 /// A gateway whose directory has these documents.
 async fn gateway(cluster: &Cluster, documents: &[(&str, &str)]) -> (Rest, TempDir) {
     let directory = tempdir().unwrap();
-    let rest = cluster.serve(with_directory(Some(directory.path()))).await;
     for (id, text) in documents {
-        assert_eq!(upload(&rest, id, text, "{}").await.status, 201);
-        assert_eq!(content(&rest, id).await, *text);
+        write(directory.path(), id, text, None);
     }
+    let rest = cluster.serve(with_directory(Some(directory.path()))).await;
     (rest, directory)
 }
 
@@ -34,11 +44,9 @@ async fn import(cluster: &Cluster, directory: &Path, commands: usize) {
 
 #[tokio::test]
 async fn deleted_documents_are_never_imported_again() {
-    let cluster = Cluster::new(FeatureLevel::V2);
-    let documents = [("a", "1"), ("b", "2"), ("c", "3"), ("d", "4")];
+    let cluster = Cluster::new();
+    let documents = [("a", "1"), ("b", "2"), ("c", "3")];
     let (own, directory) = gateway(&cluster, &documents).await;
-    assert_eq!(status(&own, "DELETE", "d").await, 204);
-    cluster.lock().level = FeatureLevel::V3;
     assert_eq!(status(&own, "DELETE", "a").await, 204);
     assert_eq!(upload(&own, "b", "new", "{}").await.status, 409);
     import(&cluster, directory.path(), 4).await;
@@ -54,21 +62,14 @@ async fn deleted_documents_are_never_imported_again() {
     }
     assert_eq!(upload(&own, "b", "new", "{}").await.status, 201);
     assert_eq!(content(&own, "b").await, "new");
-
-    // A gateway that has just started does not fall back to the directory.
-    cluster.lock().level = FeatureLevel::V2;
-    let restarted = cluster.serve(with_directory(Some(directory.path()))).await;
-    assert_eq!(status(&restarted, "GET", "a").await, 503);
 }
 
 #[tokio::test]
 async fn same_id_in_two_directories_loses_nothing() {
-    let cluster = Cluster::new(FeatureLevel::V2);
-    let (first, _one) = gateway(&cluster, &[("a", "1")]).await;
+    let cluster = Cluster::new();
+    let (first, one) = gateway(&cluster, &[("a", "1")]).await;
     let (second, _two) = gateway(&cluster, &[("a", "2"), ("b", "same")]).await;
-    let expiring = r#"{"expiresAt": "2999-01-01T00:00Z"}"#;
-    assert_eq!(upload(&first, "b", "same", expiring).await.status, 201);
-    cluster.lock().level = FeatureLevel::V3;
+    write(one.path(), "b", "same", Some(i64::MAX - 1));
     let other = cluster.serve(with_directory(None)).await;
     for (rest, text) in [(&first, "1"), (&second, "2"), (&first, "1")] {
         assert_eq!(content(rest, "a").await, text);
@@ -84,9 +85,8 @@ async fn same_id_in_two_directories_loses_nothing() {
 
 #[tokio::test]
 async fn finished_import_leaves_nothing_to_the_directory() {
-    let cluster = Cluster::new(FeatureLevel::V2);
+    let cluster = Cluster::new();
     let (_own, directory) = gateway(&cluster, &[("a", "1"), ("b", "2")]).await;
-    cluster.lock().level = FeatureLevel::V3;
     let finish = || {
         let brokers = Arc::new(cluster.clone());
         finish_document_import(directory.path(), brokers, Duration::from_secs(60))
@@ -105,7 +105,7 @@ async fn finished_import_leaves_nothing_to_the_directory() {
 
 #[tokio::test]
 async fn damaged_files_do_not_stop_the_import() {
-    let cluster = Cluster::new(FeatureLevel::V2);
+    let cluster = Cluster::new();
     let (own, directory) = gateway(&cluster, &[("a", "1"), ("b", "2"), ("c", "3")]).await;
     let path = |id: &str| {
         directory
@@ -114,7 +114,6 @@ async fn damaged_files_do_not_stop_the_import() {
     };
     std::fs::write(path("a"), "{").unwrap();
     std::fs::write(path("b"), std::fs::read_to_string(path("b")).unwrap() + "x").unwrap();
-    cluster.lock().level = FeatureLevel::V3;
     import(&cluster, directory.path(), 3).await;
     std::fs::write(path("c"), "{").unwrap();
     assert_eq!(content(&own, "c").await, "3");

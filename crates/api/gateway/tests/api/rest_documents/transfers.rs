@@ -3,7 +3,7 @@
 use skep_dispatch::BrokerError;
 use skep_gateway::GatewayConfig;
 use skep_protocol::values::{DOCUMENT_TRANSFER_BYTES, StoredDocument};
-use skep_protocol::{Command, DocumentIntent, FeatureLevel, Key, RecordValue};
+use skep_protocol::{Command, DocumentIntent, Key, RecordValue};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -99,7 +99,7 @@ async fn download_of_deleted_or_damaged_content_is_aborted() {
 
 #[tokio::test]
 async fn oversized_document_is_refused_and_removed() {
-    let cluster = Cluster::new(FeatureLevel::LATEST);
+    let cluster = Cluster::new();
     let config = GatewayConfig {
         max_document_size: 1 << 20,
         ..GatewayConfig::default()
@@ -142,9 +142,7 @@ async fn abandoned_upload_is_invisible_and_expires() {
 
 #[tokio::test]
 async fn stalled_upload_times_out() {
-    let rest = Cluster::new(FeatureLevel::LATEST)
-        .serve(with_directory(None))
-        .await;
+    let rest = Cluster::new().serve(with_directory(None)).await;
     let mut connection = TcpStream::connect(&rest.address).await.unwrap();
     let request = format!(
         "POST /v2/documents HTTP/1.1\r\nhost: x\r\ncontent-type: {KIND}\r\ncontent-length: 99\r\n\r\n--b"

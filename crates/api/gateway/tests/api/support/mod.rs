@@ -36,7 +36,6 @@ type Script = dyn Fn(PartitionId, &Command) -> BoxFuture<'static, Answer> + Send
 pub struct Fake {
     script: Box<Script>,
     topology: Mutex<Arc<Topology>>,
-    feature_level: Mutex<FeatureLevel>,
     pub announce: broadcast::Sender<JobsAvailable>,
     /// Set if activations can wait at these brokers.
     pub waits: OnceLock<Box<dyn JobWaits + Send>>,
@@ -70,7 +69,6 @@ impl Fake {
         Arc::new(Fake {
             script: Box::new(script),
             topology: Mutex::new(Arc::new(topology(partition_count, &led, Role::Leader))),
-            feature_level: Mutex::new(FeatureLevel::LATEST),
             announce: broadcast::channel(16).0,
             waits: OnceLock::new(),
             seen: Mutex::default(),
@@ -95,10 +93,6 @@ impl Fake {
 
     pub fn tried(&self) -> Vec<(PartitionId, Command)> {
         self.tried.lock().unwrap().clone()
-    }
-
-    pub fn set_feature_level(&self, level: FeatureLevel) {
-        *self.feature_level.lock().unwrap() = level;
     }
 
     pub fn set_topology(&self, topology: Topology) {
@@ -152,7 +146,7 @@ impl Fake {
 
 impl Brokers for Fake {
     fn feature_level(&self) -> FeatureLevel {
-        *self.feature_level.lock().unwrap()
+        FeatureLevel::LATEST
     }
 
     fn execute<'a>(
@@ -160,11 +154,6 @@ impl Brokers for Fake {
         partition: PartitionId,
         command: &'a Command,
     ) -> BoxFuture<'a, Answer> {
-        if let Err(error) =
-            skep_dispatch::feature_gate::check_command(self.feature_level(), command)
-        {
-            return async { Err(error) }.boxed();
-        }
         self.seen.lock().unwrap().push((partition, command.clone()));
         (self.script)(partition, command)
     }
@@ -174,11 +163,6 @@ impl Brokers for Fake {
         partition: PartitionId,
         command: &'a Command,
     ) -> BoxFuture<'a, Result<Result<Preview, Rejection>, BrokerError>> {
-        if let Err(error) =
-            skep_dispatch::feature_gate::check_dry_run(self.feature_level(), command)
-        {
-            return async { Err(error) }.boxed();
-        }
         if command.identity_query().is_some() {
             let unchanged = Preview {
                 identity: Some(Box::default()),

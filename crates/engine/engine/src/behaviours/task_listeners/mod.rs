@@ -20,7 +20,7 @@ use std::sync::Arc;
 use skep_bpmn::model::{ElementKind, TaskEvent, TaskListener};
 use skep_protocol::values::{self, JobListenerEventType, UserTask};
 use skep_protocol::{
-    Command, Feature, Key, ProcessInstanceIntent, Rejection, UserTaskIntent, VariableDocumentIntent,
+    Command, Key, ProcessInstanceIntent, Rejection, UserTaskIntent, VariableDocumentIntent,
 };
 
 pub(crate) use self::changes::{Change, copy};
@@ -100,14 +100,9 @@ fn make_at_once(
     command: Option<&Command>,
 ) -> Result<()> {
     let key = Key(before.user_task_key);
-    // Brokers of the first release, which may follow this one, do not know CLAIMING.
-    let change = Change {
-        is_claim: change.is_claim && p.supports(Feature::FullerRecords),
-        ..change
-    };
     let announced = change.announced(before);
     let waiting = match command {
-        Some(command) => match p.request.filter(|_| p.supports(Feature::FullerRecords)) {
+        Some(command) => match p.request {
             Some(request) => Waiting::Parked(requests::receive(
                 p,
                 before.element_instance_key,
@@ -122,11 +117,7 @@ fn make_at_once(
         Some(_) => p.next_key()?,
         None => Key::NONE,
     };
-    if let Some(document) = change
-        .document
-        .as_ref()
-        .filter(|_| p.supports(Feature::FullerRecords))
-    {
+    if let Some(document) = &change.document {
         p.event(
             document_key,
             VariableDocumentIntent::Updating,

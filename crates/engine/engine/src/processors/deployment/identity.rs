@@ -84,7 +84,8 @@ fn is_known(p: &Processing, resources: &[(Identity<'_>, &Content)]) -> Result<bo
             Content::Processes(processes) => {
                 for process in processes {
                     all.push(same_process(p, identity, process)?);
-                    binds |= process.elements.iter().any(bindings::is_by_deployment);
+                    let mut bound = process.elements.iter().flat_map(bindings::by_deployment);
+                    binds |= bound.next().is_some();
                 }
             }
             Content::Decisions(model) => all.push(same_requirements(p, identity, model.id())?),

@@ -5,10 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use skep_bpmn::{Problem, Supported, model, quote};
 use skep_dmn::{Dialect, Model};
 use skep_feel::Environment;
-use skep_protocol::{
-    Feature, Rejection, RejectionType, names, routing::DEPLOYMENT_PARTITION, values,
-};
+use skep_protocol::{Rejection, RejectionType, names, routing::DEPLOYMENT_PARTITION, values};
 
+use crate::behaviours::bindings::{self, Bound};
 use crate::behaviours::forms::FormHead;
 use crate::behaviours::linked_resources::ResourceHead;
 use crate::behaviours::{message_starts, signals, timer_starts, timers};
@@ -66,60 +65,15 @@ pub(super) fn check(
         &parsed,
         problems.is_empty(),
     ));
+    if problems.is_empty() {
+        problems = missing_bindings(&deployment.resources, &parsed);
+    }
     if !problems.is_empty() {
         return Err(Rejection::invalid_argument(describe(&problems)));
     }
     let written = written_bytes(&deployment.resources, &parsed);
     check_size(written, limits::DEPLOYMENT_WRITTEN_BYTES_MAX)?;
-    if !p
-        .context
-        .feature_level
-        .supports(Feature::ExtendedModelSyntax)
-    {
-        check_size(written, limits::DEPLOYMENT_BYTES_MAX).map_err(|mut rejection| {
-            rejection
-                .reason
-                .push_str(", or upgrade all brokers first: feature level 4 allows more");
-            rejection
-        })?;
-        check_syntax(&deployment.resources, &parsed)?;
-    }
-    if !p.supports(Feature::RelaxedValidation) {
-        for resource in &deployment.resources {
-            if let Some(newer) = skep_bpmn::newer_than_fourth_release(&resource.resource) {
-                return Err(too_new(resource, newer, 5));
-            }
-        }
-    }
     Ok(parsed)
-}
-
-fn too_new(resource: &values::DeploymentResource, newer: &str, level: u32) -> Rejection {
-    Rejection::invalid_state(format!(
-        "Expected to deploy '{}', but it has {newer}, which needs feature level {level}; upgrade all brokers first",
-        quote(&resource.resource_name)
-    ))
-}
-
-/// Refuses models that a broker below feature level 4 could not read. The gateway may be of that
-/// release, and no gateway compiles decisions.
-fn check_syntax(
-    resources: &[values::DeploymentResource],
-    parsed: &Parsed,
-) -> std::result::Result<(), Rejection> {
-    for (resource, content) in resources.iter().zip(parsed) {
-        let syntax = match content {
-            Content::Decisions(model) => model.extended_syntax().map(str::to_owned),
-            Content::Processes(_) => None,
-            Content::Form(_) | Content::Plain(_) => continue,
-        };
-        if let Some(newer) =
-            syntax.or_else(|| skep_bpmn::newer_than_third_release(&resource.resource))
-        {
-            return Err(too_new(resource, &newer, 4));
-        }
-    }
-    Ok(())
 }
 
 /// Size of the resources in the log and the state: each is in the command, in the state, and in an
@@ -293,6 +247,46 @@ fn duplicates(
         }
     }
     problems
+}
+
+/// Elements whose constant id names no resource of the deployment to which they bind it.
+fn missing_bindings(resources: &[values::DeploymentResource], parsed: &Parsed) -> Vec<String> {
+    let present: BTreeSet<_> = parsed.iter().flat_map(ids).collect();
+    let missing = |element: &model::Element| {
+        let lacks = |(what, id): (Bound, &model::Text)| {
+            let model::Text::Static(id) = id else {
+                return None;
+            };
+            let kind = match what {
+                Bound::Process => "process",
+                Bound::Decision => "decision",
+                Bound::Form => "form",
+                Bound::Resource => "resource",
+            };
+            (!present.contains(&(kind, &**id))).then(|| Problem {
+                element: element.id.to_string(),
+                message: format!(
+                    "Expected to find {kind} with id '{}' in current deployment, but not found. Deploy both together, or change 'bindingType'",
+                    quote(id)
+                ),
+            })
+        };
+        Vec::from_iter(bindings::by_deployment(element).filter_map(lacks))
+    };
+    let of_resource = |(resource, content): (&values::DeploymentResource, &Content)| {
+        let Content::Processes(processes) = content else {
+            return None;
+        };
+        let elements = processes.iter().flat_map(|process| &process.elements);
+        let problems = Vec::from_iter(elements.flat_map(missing));
+        (!problems.is_empty())
+            .then(|| skep_bpmn::Rejection::invalid(&resource.resource_name, problems).to_string())
+    };
+    resources
+        .iter()
+        .zip(parsed)
+        .filter_map(of_resource)
+        .collect()
 }
 
 /// The ids defined in a resource, each with its type.

@@ -4,7 +4,7 @@
 //! handler for it. The completed scopes around it follow. All others are deleted.
 
 use skep_bpmn::model::{Element, ElementIndex, ElementKind, Process, Trigger};
-use skep_protocol::{CompensationSubscriptionIntent as Intent, Feature, Key, Rejection, values};
+use skep_protocol::{CompensationSubscriptionIntent as Intent, Key, Rejection, values};
 
 use super::{Checked, Migration};
 use crate::instances::ElementInstance;
@@ -91,10 +91,8 @@ pub(super) fn migrate(p: &mut Processing, migration: &Migration, scope: Key) {
             subscription.compensation_handler_id = handler.id.to_string();
         }
         subscriptions::update(p.txn, planned.key, &subscription);
-        if p.supports(Feature::FullerRecords) {
-            subscription.variables.clear();
-            p.event(planned.key, Intent::Migrated, subscription);
-        }
+        subscription.variables.clear();
+        p.event(planned.key, Intent::Migrated, subscription);
     }
 }
 

@@ -1,12 +1,12 @@
 //! Migrates tokens that wait at joining gateways.
 //!
-//! A gateway with waiting tokens has to be mapped, like an active element. Their sequence flows keep
-//! their ids, unless they are mapped, too.
+//! A gateway with waiting tokens has to be mapped, like an active element, and so do their
+//! sequence flows.
 
 use std::collections::BTreeSet;
 
 use skep_bpmn::model::Element;
-use skep_protocol::{Feature, ProcessInstanceIntent};
+use skep_protocol::ProcessInstanceIntent;
 
 use super::Migration;
 use super::checks::Possible;
@@ -90,11 +90,17 @@ fn check_gateway<'a>(
         ));
     }
     for flow in waiting {
-        let goal = goal(migration, &flow.flow);
+        let Some(goal) = migration.mapped(&flow.flow) else {
+            return Err(format!(
+                "taken sequence flow '{}' to gateway with id '{id}' is not mapped. \
+                 Provide a mapping instruction for the sequence flow.",
+                flow.flow
+            ));
+        };
         if !leads_to(migration, goal, target) {
             return Err(format!(
                 "taken sequence flow '{}' has no counterpart that leads to gateway with id '{}'. \
-                 Provide a mapping instruction for the sequence flow.",
+                 Map it to one that does.",
                 flow.flow, target.id
             ));
         }
@@ -106,11 +112,6 @@ fn check_gateway<'a>(
         }
     }
     Ok(())
-}
-
-/// The id of a sequence flow's counterpart.
-fn goal<'m>(migration: &'m Migration, flow: &'m str) -> &'m str {
-    migration.mapped(flow).unwrap_or(flow)
 }
 
 fn leads_to(migration: &Migration, flow: &str, gateway: &Element) -> bool {
@@ -134,13 +135,13 @@ pub(super) fn migrate(
         let gateway = before.process.element_by_id(&flow.gateway);
         let target = gateway.and_then(|gateway| migration.target_of(gateway));
         let target = target.expect("gateways with waiting tokens were checked to be mapped");
+        let goal = migration.mapped(&flow.flow);
         let moved = TakenFlow {
             gateway: target.id.to_string(),
-            flow: goal(migration, &flow.flow).to_owned(),
+            flow: goal.expect("so were their flows").to_owned(),
             taken: flow.taken,
         };
-        let is_recorded = p.supports(Feature::FullerRecords);
-        if is_recorded && let Some(left) = before.process.flow_by_id(&flow.flow) {
+        if let Some(left) = before.process.flow_by_id(&flow.flow) {
             let key = p.next_key()?;
             p.event(
                 key,
@@ -148,9 +149,7 @@ pub(super) fn migrate(
                 before.flow_value(left),
             );
         }
-        if (is_recorded || moved.flow != flow.flow)
-            && let Some(taken) = migration.target.flow_by_id(&moved.flow)
-        {
+        if let Some(taken) = migration.target.flow_by_id(&moved.flow) {
             lifecycle::flow_taken(p, instance, taken)?;
         }
         taken::create(p.txn, instance.key, &moved);

@@ -10,7 +10,7 @@ use crate::behaviours::{jobs as job_behaviour, user_tasks};
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::ElementState;
-use crate::tables::jobs;
+use crate::tables::{incidents, jobs};
 
 /// Source and target of a user task that becomes another kind of task.
 fn converted<'a>(
@@ -24,8 +24,7 @@ fn converted<'a>(
     };
     let changes = was.implementation == UserTaskImplementation::JobWorker
         && is.implementation == UserTaskImplementation::Native;
-    // The jobs of its listeners stay jobs.
-    (changes && before.state == ElementState::Activated && !before.is_body()).then_some((was, is))
+    (changes && !before.is_body()).then_some((was, is))
 }
 
 /// Evaluates the properties of the task that will replace the job of a user task, if one will.
@@ -36,8 +35,20 @@ pub(super) fn prepare(
 ) -> Result<Checked<Option<Properties>>> {
     if let Some(after) = migration.become_of(before)
         && let Some((source, target)) = converted(before, &after)
-        && let Some(stored) = jobs::get(p.txn, before.job_key)?
     {
+        let has_incident = incidents::of_owner(p.txn, before.job_key)?.is_some();
+        let Some(stored) = jobs::get(p.txn, before.job_key)?.filter(|_| !has_incident) else {
+            return Ok(Err(Rejection::invalid_state(format!(
+                "Expected to migrate process instance '{}' but user task '{}' has an incident or no job, \
+                 so it cannot be converted. Resolve the incident first, or try again later",
+                before.process_instance_key,
+                before.element().id
+            ))));
+        };
+        if before.state != ElementState::Activated {
+            // The jobs of its listeners stay jobs.
+            return Ok(Ok(None));
+        }
         let headers = &stored.job.custom_headers;
         return match user_tasks::evaluate_migrated(p, &after, source, target, headers) {
             Ok(properties) => Ok(Ok(Some(properties))),

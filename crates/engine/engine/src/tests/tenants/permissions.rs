@@ -351,14 +351,3 @@ fn internal_commands_are_refused_for_any_caller() {
     assert_forbidden(world, &purge, Rights::UNRESTRICTED);
     ask(world, 1, purge).unwrap();
 }
-
-#[test]
-fn tenants_and_rights_require_feature_level_3() {
-    assert_eq!(broadcast().required_level(), FeatureLevel::V1);
-    for command in [
-        broadcast().in_tenant(north()),
-        with(&broadcast(), Rights::UNRESTRICTED),
-    ] {
-        assert_eq!(command.required_level(), FeatureLevel::V3);
-    }
-}

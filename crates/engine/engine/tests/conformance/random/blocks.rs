@@ -377,6 +377,7 @@ fn again(builder: ProcessBuilder, id: u32, inner: &Block, built: &mut Built) -> 
     );
     let builder = builder
         .exclusive_gateway(&enter)
+        .immediate_catch(&format!("next-{id}"))
         .element("scriptTask", &format!("count-{id}"), "")
         .extension(&script);
     let builder = match format!("{inner:?}").contains("Inclusive") {

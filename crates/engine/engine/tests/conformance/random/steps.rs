@@ -276,6 +276,7 @@ fn migrate_to_other(harness: &mut Harness, events: bool) {
         .iter()
         .filter(is_meant)
         .map(|element| element.id.to_string())
+        .chain(process.flows.iter().map(|flow| flow.id.to_string()))
         .collect();
     let mapping: Vec<(&str, &str)> = ids.iter().map(|id| (id.as_str(), id.as_str())).collect();
     let key = Key(target.process_definition_key);

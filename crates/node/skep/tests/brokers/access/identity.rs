@@ -90,7 +90,7 @@ fn identity_is_searched_explained_and_kept_over_a_restart() {
             r#"{"filter": {"password": "x"}}"#,
             400,
         ),
-        ("DELETE /v2/roles/admin", "", 403),
+        ("DELETE /v2/roles/admin", "", 409),
         ("PUT /v2/roles/admin/users/bob", "", 404),
         ("PUT /v2/groups/b/users/ann", "", 409),
     ] {

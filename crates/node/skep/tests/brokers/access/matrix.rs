@@ -36,7 +36,9 @@ fn has(user: &str, (on, permission): (R, P)) -> bool {
         | ("connectors", R::Message, P::Create)
         | ("connectors", R::Document, _)
         | ("rpa", R::Resource, P::Read)
-        | ("app-integrations", _, P::CreateProcessInstance | P::ReadProcessInstance)
+        | ("connectors", R::ClusterVariable, P::Read)
+        | ("connectors", R::Expression, P::Evaluate)
+        | ("connectors" | "app-integrations", _, P::CreateProcessInstance | P::ReadProcessInstance)
         | ("app-integrations", R::Document, P::Create)
         // It is a candidate of the task.
         | ("task-worker", _, P::ReadUserTask | P::CompleteUserTask) => true,

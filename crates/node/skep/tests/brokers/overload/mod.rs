@@ -331,7 +331,7 @@ fn an_endless_loop_becomes_an_incident() {
     place.skep(&["deploy", beside("loop.bpmn").to_str().unwrap()]);
     place.skep(&["start", "wide"]);
     await_metric(&place, "skep_jobs_waiting{", |count| count == 3_000.0);
-    for left in [2_000, -1, 2_000] {
+    for left in [1_500, -1, 1_500] {
         let body = json!({"processDefinitionId": "count", "variables": {"left": left}, "awaitCompletion": left > 0});
         assert_eq!(request(port, "POST", START, &body.to_string()).0, 200);
     }

@@ -1,22 +1,18 @@
-//! A document directory, as clusters use it until they replicate documents.
+//! Reads the document directory of release 0.1.1, and removes its expired files.
 //!
-//! **Invariants**
-//! - A file is there as a whole or not at all: it is written beside its place, synced and renamed.
-//! - No name that a client chooses becomes the name of a file.
+//! **Invariant**: no name that a client chooses becomes the name of a file.
 //!
 //! docs/internals/formats/document.md describes the files.
 
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
-use skep_protocol::values::StoredDocument;
+use serde::Deserialize;
+use skep_system::clock::now_ms;
 
-use super::error::StoreError;
+use crate::stored_documents::{Head, StoreError};
 
 /// The version of the files.
 const VERSION: u32 = 1;
@@ -24,67 +20,13 @@ const VERSION: u32 = 1;
 const ABANDONED_AFTER: Duration = Duration::from_secs(60 * 60);
 /// The ending of their names.
 const ENDING: &str = "document";
-/// An empty file that exists once the import has begun.
-const SUPERSEDED: &str = "superseded";
-
-/// What is known about a document besides its content.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-pub struct Metadata {
-    /// Its media type.
-    pub content_type: String,
-    /// Its name at the user.
-    pub file_name: String,
-    /// When it may be deleted, in epoch milliseconds.
-    pub expires_at: Option<i64>,
-    /// The process that it belongs to.
-    pub process_definition_id: Option<String>,
-    /// The instance that it belongs to.
-    pub process_instance_key: Option<i64>,
-    /// Whatever the application adds.
-    pub custom_properties: Map<String, Value>,
-}
 
 /// The first line of a file.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Head {
-    /// The version of the format.
-    pub version: u32,
-    /// The id that clients know.
-    pub document_id: String,
-    /// The BLAKE3 hash of the content, in hexadecimal digits.
-    pub content_hash: String,
-    /// Length of the content.
-    pub size: u64,
-    /// What else is known.
-    pub metadata: Metadata,
-}
-
-impl Head {
-    /// The head of a new document.
-    pub fn new(id: &str, content_hash: String, size: u64, metadata: Metadata) -> Head {
-        Head {
-            version: VERSION,
-            document_id: id.to_owned(),
-            content_hash,
-            size,
-            metadata,
-        }
-    }
-
-    /// The document as a partition stores it.
-    pub fn to_document(&self) -> StoredDocument {
-        StoredDocument {
-            document_id: self.document_id.clone(),
-            content_hash: self.content_hash.clone(),
-            size: self.size,
-            content_type: self.metadata.content_type.clone(),
-            expires_at: self.metadata.expires_at,
-            metadata: serde_json::to_string(&self.metadata).expect("its keys are strings"),
-            ..StoredDocument::default()
-        }
-    }
+#[derive(Deserialize)]
+struct FirstLine {
+    version: u32,
+    #[serde(flatten)]
+    head: Head,
 }
 
 /// A directory of documents.
@@ -92,7 +34,7 @@ impl Head {
 pub struct Directory(PathBuf);
 
 impl Directory {
-    /// The documents in a directory, which is created with the first one.
+    /// The documents in a directory, which need not exist.
     pub fn new(directory: PathBuf) -> Directory {
         Directory(directory)
     }
@@ -111,34 +53,6 @@ impl Directory {
         let (directory, id) = (self.clone(), id.to_owned());
         let done = tokio::task::spawn_blocking(move || work(&directory, &id)).await;
         done.map_err(|error| cannot_read(self.0.clone(), error.into()))?
-    }
-
-    /// Whether the partitions have taken over, so that the files may be outdated.
-    pub async fn is_superseded(&self) -> Result<bool, StoreError> {
-        self.run(SUPERSEDED, |it, name| {
-            let path = it.0.join(name);
-            path.try_exists()
-                .map_err(|source| cannot_read(path, source))
-        })
-        .await
-    }
-
-    /// Records that the partitions take over, unless the directory is missing or read-only.
-    pub async fn supersede(&self) -> Result<(), StoreError> {
-        use io::ErrorKind::{AlreadyExists, NotFound, PermissionDenied, ReadOnlyFilesystem};
-        self.run(SUPERSEDED, |it, name| {
-            let path = it.0.join(name);
-            let created = File::create_new(&path).and_then(|_| File::open(&it.0)?.sync_all());
-            created.or_else(|source| match source.kind() {
-                AlreadyExists | NotFound | PermissionDenied | ReadOnlyFilesystem => Ok(()),
-                _ => Err(StoreError::Disk {
-                    what: "create the marker",
-                    path,
-                    source,
-                }),
-            })
-        })
-        .await
     }
 
     /// Visits the head of each document until the visitor returns `false`.
@@ -179,37 +93,6 @@ impl Directory {
         }
     }
 
-    /// Stores a document.
-    pub fn create(&self, id: &str, metadata: Metadata, content: &[u8]) -> Result<Head, StoreError> {
-        static WRITTEN: AtomicU64 = AtomicU64::new(0);
-        let path = self.path(id);
-        if self.head(id).is_ok() {
-            return Err(StoreError::Exists(id.to_owned()));
-        }
-        let hash = blake3::hash(content).to_hex().to_string();
-        let head = Head::new(id, hash, content.len() as u64, metadata);
-        let number = WRITTEN.fetch_add(1, Ordering::Relaxed);
-        let beside = path.with_extension(format!("{}-{number}.new", std::process::id()));
-        let written = fs::create_dir_all(&self.0)
-            .and_then(|()| write(&beside, &head, content))
-            // Unlike a rename, a link never replaces what another request has stored meanwhile.
-            .and_then(|()| fs::hard_link(&beside, &path))
-            .and_then(|()| File::open(&self.0)?.sync_all());
-        // It may be missing; what remains after a crash is harmless.
-        let _ = fs::remove_file(&beside);
-        match written {
-            Ok(()) => Ok(head),
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
-                Err(StoreError::Exists(id.to_owned()))
-            }
-            Err(source) => Err(StoreError::Disk {
-                what: "write the document",
-                path,
-                source,
-            }),
-        }
-    }
-
     /// The head of a document. An expired one is deleted.
     fn head(&self, id: &str) -> Result<(Head, BufReader<File>), StoreError> {
         self.open(self.path(id), id)
@@ -232,13 +115,10 @@ impl Directory {
             id: id.to_owned(),
             what,
         };
-        let head: Head =
+        let FirstLine { version, head } =
             serde_json::from_slice(&line).map_err(|error| damaged(error.to_string()))?;
-        if head.version != VERSION {
-            return Err(damaged(format!(
-                "its format has the version {}",
-                head.version
-            )));
+        if version != VERSION {
+            return Err(damaged(format!("its format has the version {version}")));
         }
         if self.path(&head.document_id) != path {
             return Err(damaged("its id does not match its file name".to_owned()));
@@ -246,7 +126,7 @@ impl Directory {
         if head
             .metadata
             .expires_at
-            .is_some_and(|expires| expires <= now())
+            .is_some_and(|expires| expires <= now_ms().cast_signed())
         {
             let _ = fs::remove_file(&path);
             return Err(StoreError::NotFound(id.to_owned()));
@@ -311,7 +191,7 @@ fn is_expired(path: &Path) -> bool {
     head.is_some_and(|head| {
         head.metadata
             .expires_at
-            .is_some_and(|expires| expires <= now())
+            .is_some_and(|expires| expires <= now_ms().cast_signed())
     })
 }
 
@@ -319,15 +199,6 @@ fn is_abandoned(path: &Path) -> bool {
     let changed = fs::metadata(path).and_then(|file| file.modified());
     let age = changed.ok().and_then(|changed| changed.elapsed().ok());
     age.is_some_and(|age| age > ABANDONED_AFTER)
-}
-
-fn write(path: &Path, head: &Head, content: &[u8]) -> io::Result<()> {
-    let mut file = File::create_new(path)?;
-    let mut line = serde_json::to_vec(head)?;
-    line.push(b'\n');
-    file.write_all(&line)?;
-    file.write_all(content)?;
-    file.sync_all()
 }
 
 fn cannot_read(path: PathBuf, source: io::Error) -> StoreError {
@@ -338,68 +209,40 @@ fn cannot_read(path: PathBuf, source: io::Error) -> StoreError {
     }
 }
 
-/// Epoch milliseconds.
-pub fn now() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH);
-    since.map_or(0, |since| since.as_millis() as i64)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn store() -> (tempfile::TempDir, Directory) {
         let directory = tempfile::tempdir().expect("a directory");
-        let store = Directory::new(directory.path().join("documents"));
+        let store = Directory::new(directory.path().to_owned());
         (directory, store)
     }
 
-    #[test]
-    fn document_is_read_back_and_never_replaced() {
-        let (_directory, store) = store();
-        let id = "../a/ü\n";
-        let metadata = Metadata {
-            file_name: "ü.pdf".to_owned(),
-            ..Metadata::default()
-        };
-        let head = store.create(id, metadata, b"\n{}\n").expect("it is stored");
-        assert_eq!(
-            store.read(id).expect("it is there"),
-            (head, b"\n{}\n".to_vec())
-        );
-        let again = store.create(id, Metadata::default(), b"other");
-        assert!(matches!(again, Err(StoreError::Exists(_))));
-        store.delete(id).expect("it is there");
-        assert!(matches!(store.read(id), Err(StoreError::NotFound(_))));
-        assert!(matches!(store.delete(id), Err(StoreError::NotFound(_))));
+    fn write(store: &Directory, id: &str, expires_at: Option<i64>, content: &str) {
+        let line = serde_json::json!({
+            "version": 1, "documentId": id, "size": content.len(),
+            "contentHash": blake3::hash(content.as_bytes()).to_string(),
+            "metadata": {"expiresAt": expires_at},
+        });
+        fs::write(store.path(id), format!("{line}\n{content}")).expect("it can be written");
     }
 
     #[test]
-    fn expired_document_is_gone_and_its_id_is_free() {
+    fn expired_document_is_gone() {
         let (_directory, store) = store();
-        let metadata = Metadata {
-            expires_at: Some(1),
-            ..Metadata::default()
-        };
-        store
-            .create("a", metadata.clone(), b"")
-            .expect("it is stored");
+        for (id, expires_at) in [("a", Some(1)), ("b", Some(1)), ("c", None)] {
+            write(&store, id, expires_at, "");
+        }
         assert!(matches!(store.read("a"), Err(StoreError::NotFound(_))));
-        store.create("b", metadata, b"").expect("it is stored");
-        store
-            .create("c", Metadata::default(), b"")
-            .expect("it is stored");
         store.delete_expired();
         assert!(!store.path("b").exists() && store.path("c").exists());
-        assert!(store.create("a", Metadata::default(), b"").is_ok());
     }
 
     #[test]
     fn damaged_content_is_never_answered() {
         let (_directory, store) = store();
-        store
-            .create("a", Metadata::default(), b"12345")
-            .expect("it is stored");
+        write(&store, "a", None, "12345");
         let path = store.path("a");
         let mut bytes = fs::read(&path).expect("it is there");
         *bytes.last_mut().expect("it has content") ^= 1;
@@ -416,7 +259,6 @@ mod tests {
             r#"","size":0,"metadata":{"contentType":"text/plain","fileName":"a.txt","expiresAt":null}}"#,
             "\n",
         );
-        fs::create_dir_all(&store.0).expect("a directory");
         fs::write(store.path("a"), file).expect("it can be written");
         let (head, _) = store.read("a").expect("it is understood");
         assert_eq!(head.metadata.file_name, "a.txt");

@@ -9,16 +9,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skep_dispatch::Brokers;
-use skep_protocol::{DocumentIntent, Feature, RejectionType};
+use skep_protocol::{DocumentIntent, RejectionType};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
-use super::directory::{Directory, Head};
-use super::error::StoreError;
-use super::replicated::Replicated;
+use super::Directory;
 use crate::config::GatewayConfig;
 use crate::limits::{DOCUMENT_RETRY_PAUSE, IMPORT_PAUSE, IMPORT_PAUSE_MAX, IMPORT_PAUSE_PER_FILE};
+use crate::stored_documents::{Head, Replicated, StoreError};
 
 /// The result of one pass over the directory.
 #[derive(Default)]
@@ -31,9 +30,8 @@ struct Pass {
     is_interrupted: bool,
 }
 
-/// Imports the configured document directory once the feature level allows it, and removes its
-/// expired files. Runs until it is dropped: gateways of an earlier release may add files, and a
-/// standalone gateway outlives a restore.
+/// Imports the configured document directory, and removes its expired files. Runs until it is
+/// dropped, since a standalone gateway outlives a restore.
 pub async fn import_documents(config: GatewayConfig, brokers: Arc<dyn Brokers>) {
     let Some(path) = config.documents else {
         return;
@@ -47,12 +45,7 @@ pub async fn import_documents(config: GatewayConfig, brokers: Arc<dyn Brokers>) 
             let directory = directory.clone();
             tokio::task::spawn_blocking(move || directory.delete_expired());
         }
-        if !replicated
-            .brokers
-            .feature_level()
-            .supports(Feature::ReplicatedDocuments)
-            || replicated.brokers.topology().require_primary().is_err()
-        {
+        if replicated.brokers.topology().require_primary().is_err() {
             sleep(DOCUMENT_RETRY_PAUSE).await;
             continue;
         }
@@ -129,12 +122,11 @@ async fn import_all(replicated: &Replicated, directory: &Directory) -> Pass {
 }
 
 /// Imports a file unless its partition has it or has deleted it. Returns whether it was missing.
-pub async fn import_file(
+pub(crate) async fn import_file(
     replicated: &Replicated,
     directory: &Directory,
     head: &Head,
 ) -> Result<bool, StoreError> {
-    directory.supersede().await?;
     // Without an upload, the command is rejected exactly if the content is needed.
     match replicated
         .send(DocumentIntent::Import, head.to_document().for_record())
