@@ -10,7 +10,7 @@ use skep_gateway::rest::routes::Route;
 
 async fn refuse(_: Asked, (): ()) -> Result<(), Problem> {
     Err(Problem::forbidden(
-        "Only the management API restores a running cluster, at /v2/restore on its own port (9600 by default), or with 'skep restore --cluster'",
+        "Only the management API restores a running cluster, at /v2/restore on its own port (9600 by default), or with 'skep restore cluster'",
     ))
 }
 

@@ -20,7 +20,7 @@ use crate::restoration_inputs::{INPUT_VERSION, Input};
 requests! {
     /// An ended instance, as it was at a moment of the past.
     Restoration {
-        /// What `skep restore --instances` has taken out of a backup, as Base64.
+        /// What `skep restore instances` has taken out of a backup, as Base64.
         content: String,
         /// The format version that the content requires; 1 by default.
         content_version: Option<u32>,
@@ -73,7 +73,7 @@ pub async fn bring_back(asked: Asked, sent: Restoration) -> Result<Restored, Pro
     let terms = asked.referred(sent.operation_reference)?.in_tenant(tenant);
     let past = BASE64_STANDARD.decode(&sent.content).ok();
     let Some(past) = past.filter(|past| !past.is_empty()) else {
-        let detail = "Expected the content of a process instance as Base64. 'skep restore --instances' takes it out of a backup";
+        let detail = "Expected the content of a process instance as Base64. 'skep restore instances' takes it out of a backup";
         return Err(Problem::invalid_argument(detail));
     };
     if sent.content_version == Some(INPUT_VERSION) {

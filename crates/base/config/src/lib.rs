@@ -90,4 +90,5 @@ pub use security::SecurityConfig;
 pub use source::{Source, adds_sources};
 pub use standby::StandbyConfig;
 pub use tls::TlsConfig;
+pub use units::{boolean, duration};
 pub use users::UserConfig;

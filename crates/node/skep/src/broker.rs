@@ -6,6 +6,7 @@ use std::io::{self, Write as _};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 
+use clap::Args;
 use skep_broker::{Environment, FinalArchiving, Listening, Node, NodeExit, SettledData};
 use skep_config::{BrokerConfig, GatewayListenConfig, ManagementMode};
 use skep_data_dir::{DataDirState, inspect_data_dir};
@@ -13,13 +14,36 @@ use skep_recovery::restore::LayoutSource;
 use tracing::{info, warn};
 
 use crate::again::start_again;
-use crate::cli::BrokerArguments;
-use crate::configuration::Configuration;
+use crate::configuration::{ConfigArguments, Configuration};
 use crate::failure::{Code, Failure};
 use crate::interrupt::Interrupts;
 use crate::logging::{self, LogFormat};
-use crate::restore::{OfflineArguments, PointArguments, RestoreChoice};
+use crate::output::Output;
+use crate::restore::arguments::{OfflineArguments, PointArguments};
+use crate::restore::choice::RestoreChoice;
 use crate::{configuration, restore};
+
+/// The end of the help.
+pub const HELP: &str = "\
+Examples:
+  skep broker
+  skep broker --config /etc/skep/application.yaml
+  ZEEBE_BROKER_DATA_BACKUP_STORE=FILESYSTEM ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH=/backups skep broker
+
+With ZEEBE_RESTORE=true in the environment, it restores instead and exits, as 'skep restore'
+without arguments does. With ZEEBE_RESTORE=if-empty it does so if the data directory is empty, and
+then runs. SIGTERM and SIGINT stop it cleanly.";
+
+/// `skep broker`.
+#[derive(Debug, Args)]
+pub struct BrokerArguments {
+    /// Run a backup or a cloned volume in isolation from production's backup store, exporters and
+    /// brokers; variable ZEEBE_BROKER_DRILL
+    #[arg(long)]
+    pub drill: bool,
+    #[command(flatten)]
+    pub config: ConfigArguments,
+}
 
 /// What to restore before a broker runs.
 pub struct First {
@@ -84,6 +108,7 @@ pub async fn run(BrokerArguments { drill, config }: BrokerArguments) -> Result<(
             drill,
             configured_layout: false,
             defer_history: false,
+            output: Output::default(),
             config,
         };
         return restore::offline(arguments).await;
@@ -91,7 +116,7 @@ pub async fn run(BrokerArguments { drill, config }: BrokerArguments) -> Result<(
     let configuration = configuration::of_broker(config.config.as_deref())?.with_drill(drill);
     let first = match asked {
         Asked::RestoreIfEmpty if configuration.read.cluster.size() > 1 => {
-            let text = "ZEEBE_RESTORE=if-empty is for a single broker: one of several that has lost its disk would go back alone. Start the cluster without it, and run 'skep restore --cluster'";
+            let text = "ZEEBE_RESTORE=if-empty is for a single broker: one of several that has lost its disk would go back alone. Start the cluster without it, and run 'skep restore cluster'";
             return Err(Failure::new(Code::Usage, text));
         }
         // A broker that is added to a single one gets its data from that.
@@ -231,6 +256,7 @@ async fn restore_first(
         false,
     )
     .await
+    .map(drop)
 }
 
 fn announce_standby(config: &BrokerConfig, listening: Listening, format: LogFormat) {

@@ -13,26 +13,19 @@ use serde_json::{Value, json};
 use skep_admin::members::{ClusterStatus, QuorumRecovery};
 use skep_management::views::ClusterView;
 
-use arguments::{Execution, Removal, Replacement, SCALE_HELP, Target};
+use arguments::{Execution, Removal, Replacement, SCALE_HELP, Scaling};
 
-use crate::cli::TlsArguments;
+use crate::addressing::Target;
+use crate::consent::{self, Confirmation};
 use crate::failure::{Code, Failure};
-use crate::http::Management;
-use crate::instances::is_consented;
-use crate::restore::MANAGEMENT;
-use crate::standby::Confirmation;
+use crate::management::Management;
 use crate::{output, table, text};
 
 /// `skep cluster`.
 #[derive(Debug, Args)]
 pub struct ClusterArguments {
     #[command(subcommand)]
-    command: ClusterCommand,
-    /// Management API of a broker
-    #[arg(long, global = true, value_name = "URL", default_value = MANAGEMENT, env = "SKEP_MANAGEMENT")]
-    management: String,
-    #[command(flatten)]
-    tls: TlsArguments,
+    command: Option<ClusterCommand>,
     /// Print JSON for programs
     #[arg(long, global = true)]
     json: bool,
@@ -46,7 +39,7 @@ enum ClusterCommand {
     #[command(after_help = SCALE_HELP)]
     Scale {
         #[command(flatten)]
-        target: Target,
+        scaling: Scaling,
         #[command(flatten)]
         execution: Execution,
     },
@@ -92,14 +85,14 @@ enum ClusterCommand {
 }
 
 /// Runs a subcommand.
-pub async fn run(arguments: ClusterArguments) -> Result<(), Failure> {
+pub async fn run(target: &Target, arguments: ClusterArguments) -> Result<(), Failure> {
     let cluster = Cluster {
-        api: Management::with_hint(&arguments.management, &arguments.tls, "--management")?,
+        api: Management::connect(target).await?,
         json: arguments.json,
     };
-    match arguments.command {
+    match arguments.command.unwrap_or(ClusterCommand::Status) {
         ClusterCommand::Status => cluster.status().await,
-        ClusterCommand::Scale { target, execution } => cluster.change(target, &execution).await,
+        ClusterCommand::Scale { scaling, execution } => cluster.change(scaling, &execution).await,
         ClusterCommand::Replace {
             replacement,
             execution,
@@ -191,7 +184,7 @@ impl Cluster {
             true => eprint!("{text}"),
             false => self.print(plan, text)?,
         }
-        let is_confirmed = is_consented(&confirmation.consent, "Continue?")?;
+        let is_confirmed = consent::given(&confirmation.consent, "Continue?")?;
         if !is_confirmed {
             self.print(plan, "Nothing was changed.\n")?;
         }

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use clap::Args;
 use skep_config::{
     BackupStoreConfig, BrokerConfig, ConfigError, GatewayConfig, Source, adds_sources, variable_of,
 };
@@ -28,6 +29,15 @@ const OF_SETTINGS: [&str; 6] = [
     "MANAGEMENT_",
     "SERVER_",
 ];
+
+/// Where the configuration is.
+#[derive(Debug, Clone, Args)]
+pub struct ConfigArguments {
+    /// Configuration file [default: config/application.yaml in the current directory or in the
+    /// distribution, if it exists]
+    #[arg(long, value_name = "FILE", env = "SKEP_CONFIG")]
+    pub config: Option<PathBuf>,
+}
 
 /// A configuration, and the warnings to log once logging has started.
 pub struct Configuration<T> {

@@ -6,7 +6,7 @@ use base64::prelude::BASE64_STANDARD;
 use http::{Method, header};
 use serde_json::Value;
 
-use crate::cli::{CredentialArguments, TlsArguments};
+use crate::connection::{CredentialArguments, TlsArguments};
 use crate::failure::{Code, Failure};
 use crate::http::{Caller, Server};
 
@@ -99,7 +99,6 @@ async fn fetch(
         name: "identity provider",
         option: "--authorization-server",
         example: "https://idp.example.org/token",
-        is_cluster: false,
     };
     let caller = Caller::new(server, provider, tls)?;
     let kind = "application/x-www-form-urlencoded";

@@ -6,55 +6,55 @@ use std::io;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 
+use clap::Args;
 use skep_broker::BrokerError;
 use skep_config::{BackupStoreConfig, BrokerConfig};
 use skep_data_dir::Hold;
 
 use crate::broker::First;
-use crate::cli::DevArguments;
-use crate::configuration::{self, Configuration, Preset};
+use crate::configuration::{self, ConfigArguments, Configuration, Preset};
+use crate::dev_folder::{BACKUPS, FOLDER, storage_presets};
 use crate::failure::{Code, Failure};
+use crate::restore::choice::{RestoreChoice, restore_choice};
 use crate::{broker, text};
 
-/// Where everything is unless another folder is given, below the working directory.
-pub const FOLDER: &str = "skep-data";
+/// The end of the help.
+pub const HELP: &str = "\
+Examples:
+  skep dev
+  skep dev --test
+  skep dev --directory second --port 8090
+  skep dev --directory /srv/skep --host 0.0.0.0
+  rm -r skep-data/data; skep dev --restore now
 
-/// The backups within the folder.
-const BACKUPS: &str = "backups";
+It backs up continuously to its folder, and keeps 30 days. Settings in the environment or in a
+configuration file apply here, too.";
 
-/// The backups that `skep dev` has taken here, if there are any.
-pub fn backups_here() -> Option<PathBuf> {
-    let backups = Path::new(FOLDER).join(BACKUPS);
-    backups.is_dir().then_some(backups)
-}
-
-/// The configuration for a command about backups. Beside the folder of `skep dev`, it reads the same
-/// files as that does.
-pub fn configuration_here(file: Option<&Path>) -> Result<Configuration<BrokerConfig>, Failure> {
-    match backups_here() {
-        Some(_) => configuration::of_developer(file, &[]),
-        None => configuration::of_broker(file),
-    }
-}
-
-/// Whether a store is the default folder by its relative path, which `./run` always sets.
-pub fn is_own_store(store: &BackupStoreConfig) -> bool {
-    match store {
-        BackupStoreConfig::Filesystem(path) => *path == Path::new(FOLDER).join(BACKUPS),
-        BackupStoreConfig::Sealed(store, _) => is_own_store(store),
-        _ => false,
-    }
-}
-
-/// The data directory in the default folder.
-pub fn data_directory() -> PathBuf {
-    Path::new(FOLDER).join("data")
-}
-
-/// Whether a broker runs in the default folder, or in the configured directory.
-pub fn is_running(config: &BrokerConfig) -> bool {
-    Hold::is_taken(&data_directory())
-        || config.backup.store.is_some() && Hold::is_taken(&config.data.directory)
+/// `skep dev`.
+#[derive(Debug, Args)]
+pub struct DevArguments {
+    /// Folder for data and backups
+    #[arg(long, value_name = "DIR", default_value = FOLDER)]
+    pub directory: PathBuf,
+    /// Address to listen on; 0.0.0.0 accepts connections from the network [default: 127.0.0.1]
+    #[arg(long, value_name = "IP")]
+    pub host: Option<std::net::IpAddr>,
+    /// Port of the console and the REST API; gRPC and the management API use the next two. With
+    /// --test, 0 takes any free ports [default: 8080, with 26500 and 9600]
+    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(0..=65_533))]
+    pub port: Option<u16>,
+    /// Restore first: now for the newest state, a time as for restore --to, or a backup given by its
+    /// id or latest; the data folder must be empty
+    #[arg(long, overrides_with = "restore", value_name = "ID|TIME", value_parser = restore_choice, allow_hyphen_values = true)]
+    pub restore: Option<RestoreChoice>,
+    /// Restore from this timeline, if a restore asks for one
+    #[arg(long, value_name = "N", requires = "restore")]
+    pub timeline: Option<u32>,
+    /// Test mode: a temporary folder, no backups, and tests may set the clock and purge all data
+    #[arg(long, conflicts_with_all = ["directory", "restore"])]
+    pub test: bool,
+    #[command(flatten)]
+    pub config: ConfigArguments,
 }
 
 /// Runs the broker until it is stopped by a signal.
@@ -174,19 +174,6 @@ fn require_ports(config: &mut BrokerConfig) -> Result<(), Failure> {
         })?;
     }
     Ok(())
-}
-
-/// Puts the data directory and the backup store into a folder, unless they are configured.
-pub fn storage_presets(folder: &Path) -> Vec<Preset> {
-    let path = |path: &Path| path.display().to_string();
-    vec![
-        Preset::unless_chosen("zeebe.broker.data.directory", path(&folder.join("data"))),
-        Preset::unless_chosen("zeebe.broker.data.backup.store", "FILESYSTEM"),
-        Preset::unless_chosen(
-            "zeebe.broker.data.backup.filesystem.basePath",
-            path(&folder.join(BACKUPS)),
-        ),
-    ]
 }
 
 fn is_at(store: &BackupStoreConfig, directory: &Path) -> bool {

@@ -8,7 +8,7 @@ use skep_http_client::{
     ClientIdentity, Connector, HandshakeError, Protocol, Proxies, ProxyUse, Tls, causes, chain,
 };
 
-use crate::cli::TlsArguments;
+use crate::connection::TlsArguments;
 use crate::failure::{Code, Failure};
 
 /// Leaves time for an attempt through a proxy within the timeout of a request.

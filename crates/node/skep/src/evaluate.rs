@@ -1,4 +1,4 @@
-//! `skep feel` and `skep evaluate`. A broker evaluates, so that cluster variables and its time zone
+//! `skep feel` and `skep decisions evaluate`. A broker evaluates, so that cluster variables and its time zone
 //! apply. JSON passes through as text, which keeps all digits of numbers.
 
 use std::collections::BTreeMap;
@@ -9,11 +9,22 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
+use crate::addressing::Target;
 use crate::failure::{Code, Failure};
-use crate::instances::{Api, RestArguments, key, text_of};
-use crate::{output, table, text, variables};
+use crate::options::{TenantFilter, key};
+use crate::rest::{Api, text_of};
+use crate::{output, table, text, variables_option};
 
 type Variables = BTreeMap<String, Box<RawValue>>;
+
+/// The end of the help of `skep feel`.
+pub const FEEL_HELP: &str = "\
+Examples:
+  skep feel 'date(\"2026-12-24\") + duration(\"P1W\")'
+  skep feel 'amount > 100' --variables '{\"amount\": 120}'
+  skep feel 'sum(items.price)' --instance 2251799813685249
+
+The result is printed as JSON. Warnings explain why a part of it is null.";
 
 /// `skep feel`.
 #[derive(Debug, Args)]
@@ -33,10 +44,10 @@ pub struct FeelArguments {
     )]
     variables: String,
     #[command(flatten)]
-    rest: RestArguments,
+    tenant: TenantFilter,
 }
 
-/// `skep evaluate`.
+/// `skep decisions evaluate`.
 #[derive(Debug, Args)]
 pub struct EvaluateArguments {
     /// Id of the decision in its DMN file
@@ -53,7 +64,7 @@ pub struct EvaluateArguments {
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
-    rest: RestArguments,
+    tenant: TenantFilter,
 }
 
 #[derive(Serialize)]
@@ -73,14 +84,14 @@ struct EvaluatedExpression {
 }
 
 /// `skep feel`.
-pub async fn expression(arguments: &FeelArguments) -> Result<(), Failure> {
-    let mut variables = parsed(variables::read(&arguments.variables)?.as_bytes())?;
-    let api = Api::connect(&arguments.rest).await?;
+pub async fn expression(target: &Target, arguments: FeelArguments) -> Result<(), Failure> {
+    let mut variables = parsed(variables_option::read(&arguments.variables)?.as_bytes())?;
+    let api = Api::of_tenant(target, &arguments.tenant).await?;
     let source = arguments.expression.trim_start();
     let source = source.strip_prefix('=').unwrap_or(source);
     let tenant = match &arguments.instance {
         Some(key) => Some(add_variables_of(&api, key, source, &mut variables).await?),
-        None => arguments.rest.tenant.clone(),
+        None => arguments.tenant.id.clone(),
     };
     let request = Request {
         subject: json!({"expression": format!("={source}")}),
@@ -149,14 +160,14 @@ fn mentions(source: &str, name: &str) -> bool {
     })
 }
 
-/// `skep evaluate`.
-pub async fn decision(arguments: &EvaluateArguments) -> Result<(), Failure> {
+/// `skep decisions evaluate`.
+pub async fn decision(target: &Target, arguments: &EvaluateArguments) -> Result<(), Failure> {
     let request = Request {
         subject: json!({"decisionDefinitionId": arguments.decision_id}),
-        variables: parsed(variables::read(&arguments.variables)?.as_bytes())?,
-        tenant_id: arguments.rest.tenant.as_deref(),
+        variables: parsed(variables_option::read(&arguments.variables)?.as_bytes())?,
+        tenant_id: arguments.tenant.id.as_deref(),
     };
-    let api = Api::connect(&arguments.rest).await?;
+    let api = Api::of_tenant(target, &arguments.tenant).await?;
     let path = format!(
         "/decision-definitions/evaluation?dryRun={}",
         arguments.dry_run

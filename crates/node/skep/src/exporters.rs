@@ -11,11 +11,11 @@ use serde_json::{Value, json};
 use skep_admin::exporters::{ExporterChanged, ExporterReport, ReplayState};
 use skep_config::ExporterConfig;
 
-use crate::cli::TlsArguments;
+use crate::addressing::Target;
+use crate::consent::{self, ConsentArguments, GuardArguments};
 use crate::failure::{Code, Failure};
-use crate::http::Management;
-use crate::instances::{ConsentArguments, GuardArguments, is_consented};
-use crate::restore::{MANAGEMENT, RestoreChoice, restore_time};
+use crate::management::{Management, refused};
+use crate::restore::choice::{RestoreChoice, restore_time};
 use crate::text::{counted, line};
 use crate::{output, table};
 
@@ -34,11 +34,6 @@ With --wait, the exit code is 6 if it was cancelled or has found a gap.";
 pub struct ExportersArguments {
     #[command(subcommand)]
     command: Option<ExportersCommand>,
-    /// Management API of a broker
-    #[arg(long, global = true, value_name = "URL", default_value = MANAGEMENT, env = "SKEP_MANAGEMENT")]
-    management: String,
-    #[command(flatten)]
-    tls: TlsArguments,
     /// Print JSON for programs
     #[arg(long, global = true)]
     json: bool,
@@ -111,9 +106,9 @@ fn replay_time(text: &str) -> Result<Timestamp, String> {
 }
 
 /// Runs a subcommand.
-pub async fn run(arguments: ExportersArguments) -> Result<(), Failure> {
+pub async fn run(target: &Target, arguments: ExportersArguments) -> Result<(), Failure> {
     use ExportersCommand as C;
-    let api = Management::with_hint(&arguments.management, &arguments.tls, "--management")?;
+    let api = Management::connect(target).await?;
     let print = |value: &Value, text: &str| match arguments.json {
         true => output::print(format_args!("{}", table::to_json(value)?)),
         false => output::print_line(format_args!("{text}")),
@@ -138,7 +133,7 @@ pub async fn run(arguments: ExportersArguments) -> Result<(), Failure> {
             let question = format!(
                 "No records will be kept for '{id}'; it can later catch up only from the log archive. Disable it?"
             );
-            if !is_consented(consent, &question)? {
+            if !consent::given(consent, &question)? {
                 return print(&Value::Null, "Nothing was changed.");
             }
             (Method::POST, id, "/disable", None, "disabled.")
@@ -154,7 +149,7 @@ pub async fn run(arguments: ExportersArguments) -> Result<(), Failure> {
             (Method::POST, id, "/acknowledge", Some(body), &*acknowledged)
         }
         C::Delete { id, guard } => {
-            // The request names the cluster before the question.
+            // A cluster that cannot be reached fails before the question.
             list(&api).await?;
             if !guard.allow(&format!("Forget exporter {id}"))? {
                 return Ok(());
@@ -298,7 +293,7 @@ async fn call<T: DeserializeOwned>(
     }
     if !status.is_success() {
         let content = serde_json::from_slice(&body).unwrap_or_default();
-        return Err(crate::restore_cluster::refused(status, &content));
+        return Err(refused(status, &content));
     }
     serde_json::from_slice(&body).map_err(|error| {
         let text = format!("the response cannot be read: {error}. Check --management");

@@ -3,8 +3,7 @@
 use skep_broker::Gateway;
 use tracing::{info, warn};
 
-use crate::cli::ConfigArguments;
-use crate::configuration;
+use crate::configuration::{self, ConfigArguments};
 use crate::failure::{Code, Failure};
 use crate::interrupt::Interrupts;
 use crate::logging;

@@ -1,14 +1,14 @@
 //! HTTP calls to the management API, the REST API and an identity provider.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::Once;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::{HeaderValue, Method, Request, StatusCode, Uri, header};
 use skep_http_client::{Client, Protocol};
 
-use crate::cli::TlsArguments;
-use crate::credentials::{self, OPERATOR_NAME, OPERATOR_PASSWORD, OPERATOR_TOKEN};
+use crate::addressing::address::shown;
+use crate::connection::TlsArguments;
 use crate::dialler;
 use crate::failure::{Code, Failure};
 
@@ -18,64 +18,6 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// A list of backups is far smaller, but the server at the address may not be a broker.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
 
-/// A broker's management API.
-pub struct Management(Caller);
-
-impl Management {
-    /// The API at an address such as `http://127.0.0.1:9600`.
-    pub fn new(address: &str, tls: &TlsArguments) -> Result<Management, Failure> {
-        let hint = "--management, or read the backup store directly with --store";
-        Management::with_hint(address, tls, hint)
-    }
-
-    /// The same, with the advice to give if it cannot be reached.
-    pub fn with_hint(
-        address: &str,
-        tls: &TlsArguments,
-        hint: &'static str,
-    ) -> Result<Management, Failure> {
-        let server = Server {
-            name: "management API",
-            option: hint,
-            example: "http://127.0.0.1:9600",
-            is_cluster: true,
-        };
-        let caller = Caller::new(address, server, tls)?;
-        caller
-            .authorized(credentials::of_operator()?)
-            .map(Management)
-    }
-
-    /// The same with another time limit for each request.
-    pub fn with_timeout(mut self, timeout: Duration) -> Management {
-        self.0.client = Client::new(self.0.connector.clone(), timeout);
-        self
-    }
-
-    /// Sends a request; returns the status and body of the response.
-    pub async fn call(
-        &self,
-        method: Method,
-        path: &str,
-        body: Option<String>,
-    ) -> Result<(StatusCode, Bytes), Failure> {
-        let body = body.map(|body| ("application/json", body));
-        let (status, body) = self.0.call(method, path, body).await?;
-        if status == StatusCode::UNAUTHORIZED {
-            let problem = match self.0.authorization {
-                Some(_) => "rejected the credentials",
-                None => "requires credentials",
-            };
-            let address = &self.0.address;
-            let text = format!(
-                "the management API at {address} {problem}: set {OPERATOR_NAME} and {OPERATOR_PASSWORD} to a user of the cluster or of management.server.authentication.basic.users, or {OPERATOR_TOKEN} to a token"
-            );
-            return Err(Failure::new(Code::Refused, text));
-        }
-        Ok((status, body))
-    }
-}
-
 /// A kind of server, for messages.
 pub struct Server {
     /// What it is.
@@ -84,8 +26,6 @@ pub struct Server {
     pub option: &'static str,
     /// An address that it could have.
     pub example: &'static str,
-    /// Whether it is an API of the cluster.
-    pub is_cluster: bool,
 }
 
 /// A client for one HTTP server.
@@ -95,28 +35,13 @@ pub struct Caller {
     authorization: Option<HeaderValue>,
     client: Client,
     connector: skep_http_client::Connector,
-}
-
-/// The warning about it is printed once.
-static INCOMPLETE: std::sync::Once = std::sync::Once::new();
-
-/// Whether a response to this command has lacked history.
-pub fn has_lacked_history() -> bool {
-    INCOMPLETE.is_completed()
-}
-
-/// Whether the cluster is still to be named.
-static NAMES_CLUSTER: AtomicBool = AtomicBool::new(false);
-
-/// Has the first request to a cluster print its address, for a command that destroys something.
-pub fn name_the_cluster() {
-    NAMES_CLUSTER.store(true, Ordering::Relaxed);
+    /// Completed by the warning about a response that lacks history.
+    lacked_history: Once,
 }
 
 impl Caller {
     /// A client for the server at `address`.
     pub fn new(address: &str, server: Server, tls: &TlsArguments) -> Result<Caller, Failure> {
-        crate::address::require_known(address)?;
         let address = match address.contains("://") {
             true => address.strip_suffix('/').unwrap_or(address).to_owned(),
             false => format!("http://{address}"),
@@ -128,7 +53,7 @@ impl Caller {
             Some("https") => true,
             _ => {
                 let Server { name, example, .. } = server;
-                let address = crate::text::line(&address);
+                let address = shown(&address);
                 let text = format!(
                     "'{address}' is not an address of the {name}. Expected one such as {example}"
                 );
@@ -142,7 +67,29 @@ impl Caller {
             authorization: None,
             client: Client::new(connector.clone(), TIMEOUT),
             connector,
+            lacked_history: Once::new(),
         })
+    }
+
+    /// The same with another time limit for each request.
+    pub fn with_timeout(mut self, timeout: Duration) -> Caller {
+        self.client = Client::new(self.connector.clone(), timeout);
+        self
+    }
+
+    /// Its address, for messages.
+    pub fn address(&self) -> String {
+        shown(&self.address)
+    }
+
+    /// Whether it sends credentials.
+    pub const fn is_authorized(&self) -> bool {
+        self.authorization.is_some()
+    }
+
+    /// Whether a response has lacked history.
+    pub fn has_lacked_history(&self) -> bool {
+        self.lacked_history.is_completed()
     }
 
     /// Sends this value of the `authorization` header with every request.
@@ -164,9 +111,6 @@ impl Caller {
         path: &str,
         body: Option<(&'static str, String)>,
     ) -> Result<(StatusCode, Bytes), Failure> {
-        if self.server.is_cluster && NAMES_CLUSTER.swap(false, Ordering::Relaxed) {
-            eprintln!("Cluster: {}", crate::text::line(&self.shown_address()));
-        }
         let mut request = Request::builder()
             .method(method)
             .uri(format!("{}{path}", self.address))
@@ -184,7 +128,7 @@ impl Caller {
         match self.client.fetch(request, ANSWER_BYTES_MAX).await {
             Ok(response) => {
                 if response.headers().contains_key("skep-history-incomplete") {
-                    INCOMPLETE.call_once(|| {
+                    self.lacked_history.call_once(|| {
                         eprintln!(
                             "warning: the history is incomplete after a restore; see 'skep status'"
                         )
@@ -196,25 +140,13 @@ impl Caller {
         }
     }
 
-    /// The address without a user and password.
-    fn shown_address(&self) -> String {
-        match self
-            .address
-            .split_once("://")
-            .zip(self.address.rsplit_once('@'))
-        {
-            Some(((scheme, _), (_, rest))) => format!("{scheme}://{rest}"),
-            None => self.address.clone(),
-        }
-    }
-
     fn unreachable(&self, reason: &str) -> Failure {
         let Server { name, option, .. } = self.server;
         Failure::new(
             Code::Unreachable,
             format!(
                 "the {name} at {} cannot be reached: {reason}. Is it running? Give its address with {option}",
-                self.address
+                self.address()
             ),
         )
     }
@@ -224,6 +156,15 @@ impl Caller {
 mod tests {
     use super::*;
 
+    fn caller(address: &str) -> Result<Caller, Failure> {
+        let server = Server {
+            name: "server",
+            option: "--option",
+            example: "",
+        };
+        Caller::new(address, server, &TlsArguments::default())
+    }
+
     #[test]
     fn an_address_may_lack_its_scheme_and_have_a_slash() {
         for address in [
@@ -231,17 +172,14 @@ mod tests {
             "http://127.0.0.1:9600",
             "http://127.0.0.1:9600/",
         ] {
-            let tls = TlsArguments::default();
-            let management = Management::new(address, &tls).unwrap();
-            assert_eq!(management.0.address, "http://127.0.0.1:9600", "{address}");
+            assert_eq!(caller(address).unwrap().address, "http://127.0.0.1:9600");
         }
     }
 
     #[test]
     fn invalid_http_addresses_are_refused() {
-        let tls = TlsArguments::default();
         for address in ["ftp://x", "", "http://", "a b"] {
-            assert!(Management::new(address, &tls).is_err(), "{address}");
+            assert!(caller(address).is_err(), "{address}");
         }
     }
 }

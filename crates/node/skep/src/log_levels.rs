@@ -4,8 +4,6 @@
 //! dots). It includes all modules below it and those whose names begin with its name. Zeebe's
 //! logger names stand for the modules with the same purpose.
 
-mod aliases;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -24,18 +22,28 @@ const GIVEN_MAX: usize = 100;
 const NAME_BYTES_MAX: usize = 128;
 
 /// Zeebe's loggers, and the modules with the same purpose.
-const ZEEBE: [(&str, &str); 11] = [
-    ("io.camunda", "skep"),
-    ("io.camunda.zeebe", "skep"),
-    ("io.camunda.zeebe.backup", "skep_backup"),
-    ("io.camunda.zeebe.broker", "skep_broker"),
-    ("io.camunda.zeebe.broker.exporter", "skep_exporter"),
-    ("io.camunda.zeebe.gateway", "skep_gateway"),
-    ("io.camunda.zeebe.restore", "skep_recovery"),
-    ("io.camunda.zeebe.stream", "skep_partition"),
-    ("io.atomix", "skep_raft"),
-    ("io.atomix.cluster", "skep_transport"),
-    ("io.atomix.raft", "skep_raft"),
+const ZEEBE: [(&str, &[&str]); 11] = [
+    ("io.camunda", &["skep"]),
+    ("io.camunda.zeebe", &["skep"]),
+    ("io.camunda.zeebe.backup", &["skep_backup"]),
+    (
+        "io.camunda.zeebe.broker",
+        &[
+            "skep_broker",
+            "skep_admin",
+            "skep_cluster",
+            "skep_consumers",
+            "skep_data_dir",
+            "skep_system",
+        ],
+    ),
+    ("io.camunda.zeebe.broker.exporter", &["skep_exporter"]),
+    ("io.camunda.zeebe.gateway", &["skep_gateway", "skep_rest"]),
+    ("io.camunda.zeebe.restore", &["skep_recovery"]),
+    ("io.camunda.zeebe.stream", &["skep_partition"]),
+    ("io.atomix", &["skep_raft"]),
+    ("io.atomix.cluster", &["skep_transport"]),
+    ("io.atomix.raft", &["skep_raft"]),
 ];
 
 /// Modules that write logs.
@@ -95,21 +103,15 @@ impl LogLevels {
     }
 
     fn levels_of(&self, module: &str, given: &BTreeMap<String, Level>) -> LoggerLevels {
-        let directives = directives(&self.begun, given);
-        let set = begun(&aliases::expand(&directives));
+        let set = begun(&directives(&self.begun, given));
         let begins = |(name, _): &(&String, &Level)| module.starts_with(name.as_str());
         let narrowest = set.iter().filter(begins).max_by_key(|(name, _)| name.len());
         LoggerLevels {
-            configured_level: begun(&directives).get(module).copied(),
+            configured_level: set.get(module).copied(),
             // Without a directive, only errors are logged.
             effective_level: narrowest.map_or(Level::Error, |(_, level)| *level),
         }
     }
-}
-
-/// The filter for these directives, which may use the names of earlier releases.
-pub fn filter(directives: &str) -> EnvFilter {
-    EnvFilter::new(aliases::expand(directives))
 }
 
 /// The levels of whole modules in the directives; directives for spans and fields are not shown.
@@ -134,13 +136,13 @@ fn directives(begun: &str, given: &BTreeMap<String, Level>) -> String {
     text
 }
 
-/// The module for a logger's name; empty for the root.
-fn module_of(name: &str) -> Option<String> {
+/// The modules for a logger's name, of which the first has its level. That of the root is empty.
+fn modules_of(name: &str) -> Option<Vec<String>> {
     if name.eq_ignore_ascii_case(ROOT) {
-        return Some(String::new());
+        return Some(vec![String::new()]);
     }
-    if let Some((_, module)) = ZEEBE.iter().find(|(zeebe, _)| *zeebe == name) {
-        return Some((*module).to_owned());
+    if let Some((_, modules)) = ZEEBE.iter().find(|(zeebe, _)| *zeebe == name) {
+        return Some(modules.iter().map(|it| (*it).to_owned()).collect());
     }
     if name.len() > NAME_BYTES_MAX {
         return None;
@@ -149,7 +151,7 @@ fn module_of(name: &str) -> Option<String> {
     let crate_name = module.split("::").next().unwrap_or_default();
     let plain = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == ':';
     let known = MODULES.contains(&crate_name) && module.chars().all(plain);
-    known.then_some(module)
+    known.then(|| vec![module])
 }
 
 impl Loggers for LogLevels {
@@ -160,31 +162,34 @@ impl Loggers for LogLevels {
         let mut names: BTreeSet<String> = named.map(str::to_owned).collect();
         names.extend(given.keys().filter(|module| !module.is_empty()).cloned());
         let levels = |name: String| {
-            let module = module_of(&name)?;
-            Some((name, self.levels_of(&module, &given)))
+            let modules = modules_of(&name)?;
+            Some((name, self.levels_of(&modules[0], &given)))
         };
         names.into_iter().filter_map(levels).collect()
     }
 
     fn levels(&self, name: &str) -> Option<LoggerLevels> {
-        let module = module_of(name)?;
-        Some(self.levels_of(&module, &self.given()))
+        let modules = modules_of(name)?;
+        Some(self.levels_of(&modules[0], &self.given()))
     }
 
     fn set(&self, name: &str, level: Option<Level>) -> Result<(), NotSet> {
-        let module = module_of(name).ok_or(NotSet::Unknown)?;
+        let modules = modules_of(name).ok_or(NotSet::Unknown)?;
         let mut given = self.given();
-        match level {
-            Some(_) if given.len() >= GIVEN_MAX && !given.contains_key(&module) => {
-                return Err(NotSet::TooMany(GIVEN_MAX));
-            }
-            Some(level) => given.insert(module, level),
-            None => given.remove(&module),
-        };
+        let added = modules.iter().filter(|it| !given.contains_key(*it)).count();
+        if level.is_some() && given.len() + added > GIVEN_MAX {
+            return Err(NotSet::TooMany(GIVEN_MAX));
+        }
+        for module in modules {
+            match level {
+                Some(level) => given.insert(module, level),
+                None => given.remove(&module),
+            };
+        }
         let directives = directives(&self.begun, &given);
         let level = level.map_or("as at the start", Level::name);
         // The lock is held meanwhile, so that the last change is also the last one applied.
-        match (self.apply)(filter(&directives)) {
+        match (self.apply)(EnvFilter::new(directives)) {
             Ok(()) => info!(logger = name, to = level, "the log levels have changed"),
             Err(error) => warn!(%error, "the log levels could not be changed"),
         }
@@ -241,41 +246,15 @@ mod tests {
     }
 
     #[test]
-    fn released_names_cover_the_modules_that_have_moved() {
+    fn a_name_of_zeebe_covers_all_its_modules() {
         for (name, covered, other) in [
-            ("io.camunda.zeebe.broker", "skep_admin", "skep_backup"),
-            ("skep_broker", "skep_cluster.peers", "skep_raft"),
-            (
-                "skep_broker.keeper.reader",
-                "skep_backup_service.scheduler.reader",
-                "skep_backup_service.scheduler",
-            ),
-            (
-                "skep_broker::in_place",
-                "skep_recovery.in_place.lead",
-                "skep_recovery.restore",
-            ),
-            (
-                "skep_broker.cluster",
-                "skep_cluster.peers",
-                "skep_cluster.catch_up",
-            ),
-            ("skep_broker.data_dir", "skep_broker.disk", "skep_broker"),
-            (
-                "skep_cluster",
-                "skep_broker.monitor.pressure",
-                "skep_broker.servers",
-            ),
-            (
-                "skep_cluster.scaling.supervisor",
-                "skep_broker.scaling.supervisor",
-                "skep_broker.scaling",
-            ),
+            ("io.camunda.zeebe.broker", "skep_cluster.peers", "skep_raft"),
             (
                 "io.camunda.zeebe.gateway",
                 "skep_rest.identity",
                 "skep_broker",
             ),
+            ("skep_broker", "skep_broker.disk", "skep_cluster"),
         ] {
             let levels = levels();
             levels.set(name, Some(Level::Debug)).unwrap();
@@ -285,16 +264,6 @@ mod tests {
             levels.set(name, None).unwrap();
             assert_eq!(shown(&levels, covered).1, Level::Info, "{name}");
         }
-    }
-
-    #[test]
-    fn filter_prefers_narrower_and_present_names() {
-        let filter = filter("skep_cluster=off,skep_broker::data_dir=off,skep_broker=debug");
-        let subscriber = tracing_subscriber::fmt().with_env_filter(filter).finish();
-        let _guard = tracing::subscriber::set_default(subscriber);
-        assert!(tracing::enabled!(target: "skep_consumers::index", tracing::Level::DEBUG));
-        assert!(!tracing::enabled!(target: "skep_cluster::peers", tracing::Level::ERROR));
-        assert!(!tracing::enabled!(target: "skep_data_dir::ownership", tracing::Level::ERROR));
     }
 
     #[test]

@@ -10,11 +10,11 @@ use std::{env, fmt};
 
 use tracing::field::Field;
 use tracing::{Event, Level};
-use tracing_subscriber::Registry;
 use tracing_subscriber::fmt::format::{DefaultFields, Writer};
 use tracing_subscriber::fmt::{FmtContext, FormatEvent};
+use tracing_subscriber::{EnvFilter, Registry};
 
-use crate::log_levels::{self, LogLevels};
+use crate::log_levels::LogLevels;
 
 /// The format of the logs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub enum LogFormat {
 pub fn begin() -> (LogFormat, Arc<LogLevels>) {
     let (format, directives) = settings();
     let builder = tracing_subscriber::fmt()
-        .with_env_filter(log_levels::filter(&directives))
+        .with_env_filter(EnvFilter::new(&directives))
         // Internal errors would be printed to standard error, with a panic if that fails as well,
         // for example on a full disk.
         .log_internal_errors(false);
@@ -51,23 +51,23 @@ pub fn begin() -> (LogFormat, Arc<LogLevels>) {
     (format, Arc::new(levels))
 }
 
-/// Starts logging for a command that a person runs: plain sentences, unless JSON is selected.
-pub fn begin_plain() {
+/// Starts logging for a command that a person runs: plain sentences, unless JSON is selected. They
+/// go to standard error if standard output is reserved for the result.
+pub fn begin_plain(has_result: bool) {
+    let output = move || -> Box<dyn std::io::Write> {
+        match has_result {
+            true => Box::new(std::io::stderr()),
+            false => Box::new(std::io::stdout()),
+        }
+    };
     match settings() {
-        (LogFormat::Json, _) if !crate::output::prints_only_results() => _ = begin(),
+        (LogFormat::Json, _) if !has_result => _ = begin(),
         (_, directives) => tracing_subscriber::fmt()
-            .with_env_filter(log_levels::filter(&directives))
+            .with_env_filter(EnvFilter::new(&directives))
             .log_internal_errors(false)
             .event_format(Plain)
             .with_writer(output)
             .init(),
-    }
-}
-
-fn output() -> Box<dyn std::io::Write> {
-    match crate::output::prints_only_results() {
-        true => Box::new(std::io::stderr()),
-        false => Box::new(std::io::stdout()),
     }
 }
 

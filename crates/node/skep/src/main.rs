@@ -4,6 +4,7 @@
 //! **Invariants**
 //! - Every failure is reported as one sentence that says what to do (in the log if logging has
 //!   started, otherwise on standard error), and with an exit code of docs/reference/exit-codes.md.
+//! - The line is parsed once, and a command reaches a cluster only through its [`Target`].
 //! - No secret is printed.
 //! - Output for programs (`--json`, tables) goes to standard output; progress and errors go to
 //!   standard error.
@@ -27,46 +28,68 @@ macro_rules! eprintln {
     };
 }
 
-mod address;
+mod addressing;
 mod again;
+mod backoff;
 mod backup;
 mod broker;
 mod cli;
 mod client;
 mod cluster;
 mod configuration;
+mod connection;
+mod consent;
 mod credentials;
+mod decisions;
+mod definitions;
 mod dev;
+mod dev_folder;
 mod dialler;
 mod evaluate;
 mod exporters;
 mod failure;
+mod forms;
 mod gateway;
-mod grammar;
 mod http;
 mod identity;
 mod import;
+mod incidents;
 mod init;
 mod instances;
 mod interrupt;
+mod jobs;
 mod log_levels;
 mod logging;
+mod management;
 mod manual;
+mod messages;
+mod noun;
+mod options;
 mod output;
+mod processes;
+mod rest;
 mod restore;
-mod restore_cluster;
-mod restore_instances;
 mod retry;
 mod standby;
 mod table;
+mod tasks;
 mod text;
+mod time;
+mod timers;
 mod usage;
 mod variables;
+mod variables_option;
+mod workers;
 
 use std::process::ExitCode;
 
+use clap::Args;
+
+use crate::addressing::{Intent, Target};
 use crate::cli::Command;
+use crate::connection::Connected;
 use crate::failure::{Code, Failure};
+use crate::usage::Line;
 
 fn main() -> ExitCode {
     let line = match usage::parse(std::env::args_os()) {
@@ -74,7 +97,7 @@ fn main() -> ExitCode {
         Err(error) => return usage::report(error),
     };
     skep_broker::raise_open_file_limit();
-    match run(&line) {
+    match run(line) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             failure.report();
@@ -83,66 +106,71 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(line: &usage::Line) -> Result<(), Failure> {
+fn run(line: Line) -> Result<(), Failure> {
     let runtime = tokio::runtime::Runtime::new().map_err(|error| {
         Failure::new(Code::Internal, format!("start the async runtime: {error}"))
     })?;
-    let result = runtime.block_on(async {
-        let command = line.prepare().await?.command;
-        // These write sources and documentation, or run the user's own programs.
-        if !matches!(
-            command,
-            Command::Init(_) | Command::Man { .. } | Command::Work(_)
-        ) {
-            skep_broker::restrict_umask();
-        }
-        match command {
-            Command::Init(arguments) => init::run(&arguments),
-            Command::Broker(arguments) => broker::run(arguments).await,
-            Command::Dev(arguments) => dev::run(arguments).await,
-            Command::Gateway(arguments) => gateway::run(arguments).await,
-            Command::Restore(arguments) => restore::run(arguments).await,
-            Command::Backup(arguments) => backup::run(arguments).await,
-            Command::Import(command) => import::run(command).await,
-            Command::Exporters(arguments) => exporters::run(arguments).await,
-            Command::Cluster(arguments) => cluster::run(arguments).await,
-            Command::Standby(arguments) => standby::run(arguments).await,
-            Command::Identity(command) => identity::run(command).await,
-            Command::Completions { shell } => manual::completions(shell),
-            Command::Man { directory } => manual::man(directory.as_deref()),
-            Command::Status(of) => client::introduced(&of.gateway, client::status(&of).await).await,
-            Command::Deploy(of) => client::introduced(&of.gateway, client::deploy(&of).await).await,
-            Command::Start(of) => client::introduced(&of.gateway, client::start(&of).await).await,
-            Command::Work(of) => client::introduced(&of.gateway, client::work(&of).await).await,
-            Command::Publish(of) => {
-                client::introduced(&of.gateway, client::publish(&of).await).await
-            }
-            Command::Signal(of) => client::introduced(&of.gateway, client::signal(&of).await).await,
-            Command::Feel(arguments) => evaluate::expression(&arguments).await,
-            Command::Evaluate(arguments) => evaluate::decision(&arguments).await,
-            Command::Processes(arguments) => instances::processes(&arguments).await,
-            Command::Decisions(arguments) => instances::decisions(&arguments).await,
-            Command::Forms(arguments) => instances::forms(&arguments).await,
-            Command::Tasks(arguments) => instances::tasks(&arguments).await,
-            Command::Instances(arguments) => instances::instances(&arguments).await,
-            Command::Instance(arguments) => instances::instance(&arguments).await,
-            Command::Incidents(arguments) => instances::incidents(&arguments).await,
-            Command::Jobs(arguments) => instances::jobs(&arguments).await,
-            Command::Workers(arguments) => instances::workers(&arguments).await,
-            Command::Backoff(command) => instances::backoff(&command).await,
-            Command::Messages(arguments) => instances::messages(&arguments).await,
-            Command::Timers(command) => instances::timers(&command).await,
-            Command::Variables(arguments) => instances::variables(&arguments).await,
-            Command::Cancel(arguments) => instances::cancel(&arguments).await,
-            Command::Suspend(arguments) => instances::suspend(&arguments).await,
-            Command::Resume(arguments) => instances::resume(&arguments).await,
-            Command::Migrate(arguments) => instances::migrate(&arguments).await,
-            Command::Delete(command) => instances::delete(&command).await,
-            Command::Set(arguments) => instances::set(&arguments).await,
-        }
-    });
+    let result = runtime.block_on(dispatch(line));
     // Background work may hang in a system call, for example on a file system that does not
     // respond, so this does not wait for it.
     runtime.shutdown_background();
     result
+}
+
+async fn dispatch(Line { command, intent }: Line) -> Result<(), Failure> {
+    // These write sources and documentation, or run the user's own programs.
+    let keeps_umask = match &command {
+        Command::Init(_) | Command::Man { .. } | Command::Work(_) => true,
+        Command::Jobs(jobs) => matches!(jobs.arguments.verb, Some(jobs::Verb::Work(_))),
+        _ => false,
+    };
+    if !keeps_umask {
+        skep_broker::restrict_umask();
+    }
+    match command {
+        Command::Init(arguments) => init::run(&arguments),
+        Command::Broker(arguments) => broker::run(arguments).await,
+        Command::Dev(arguments) => dev::run(arguments).await,
+        Command::Gateway(arguments) => gateway::run(arguments).await,
+        Command::Import(command) => import::run(command).await,
+        Command::Completions { shell } => manual::completions(shell),
+        Command::Man { directory } => manual::man(directory.as_deref()),
+        Command::Connection => manual::connection(),
+        Command::Restore(it) => at_target(it, intent, restore::run).await,
+        Command::Backup(it) => at_target(it, intent, backup::run).await,
+        Command::Cluster(it) => at_target(it, intent, cluster::run).await,
+        Command::Standby(it) => at_target(it, intent, standby::run).await,
+        Command::Exporters(it) => at_target(it, intent, exporters::run).await,
+        Command::Status(it) => at_target(it, intent, client::status).await,
+        Command::Deploy(it) => at_target(it, intent, client::deploy).await,
+        Command::Start(it) => at_target(it, intent, client::start).await,
+        Command::Work(it) => at_target(it, intent, client::work).await,
+        Command::Publish(it) => at_target(it, intent, client::publish).await,
+        Command::Signal(it) => at_target(it, intent, client::signal).await,
+        Command::Feel(it) => at_target(it, intent, evaluate::expression).await,
+        Command::Processes(it) => at_target(it, intent, processes::run).await,
+        Command::Decisions(it) => at_target(it, intent, decisions::run).await,
+        Command::Forms(it) => at_target(it, intent, forms::run).await,
+        Command::Tasks(it) => at_target(it, intent, tasks::run).await,
+        Command::Instances(it) => at_target(it, intent, instances::run).await,
+        Command::Incidents(it) => at_target(it, intent, incidents::run).await,
+        Command::Jobs(it) => at_target(it, intent, jobs::run).await,
+        Command::Workers(it) => at_target(it, intent, workers::run).await,
+        Command::Backoff(it) => at_target(it, intent, backoff::run).await,
+        Command::Messages(it) => at_target(it, intent, messages::run).await,
+        Command::Timers(it) => at_target(it, intent, timers::run).await,
+        Command::Variables(it) => at_target(it, intent, variables::run).await,
+        Command::Identity(it) => at_target(it, intent, identity::run).await,
+    }
+}
+
+/// Runs a command with the cluster that its options and the environment select.
+async fn at_target<A: Args>(
+    line: Connected<A>,
+    intent: Intent,
+    run: impl AsyncFnOnce(&Target, A) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let target = Target::new(line.connection, intent, |name| std::env::var(name).ok())?;
+    let outcome = run(&target, line.arguments).await;
+    client::introduced(&target, outcome).await
 }

@@ -3,28 +3,41 @@
 
 use std::fmt::Arguments;
 use std::io::{self, ErrorKind, Write as _};
-use std::sync::atomic::{AtomicBool, Ordering};
+
+use clap::Args;
 
 use crate::failure::{Code, Failure};
 use crate::table::to_json;
 
-static PRINTS_ONLY_RESULTS: AtomicBool = AtomicBool::new(false);
-
-/// Reserves standard output for [`result`]. What is printed for people then goes to standard error.
-pub fn print_only_results() {
-    PRINTS_ONLY_RESULTS.store(true, Ordering::Relaxed);
+/// The output of a command that reports to people while it works, and has a result for programs.
+#[derive(Debug, Clone, Copy, Default, Args)]
+pub struct Output {
+    /// Print the result as JSON, and all else to standard error
+    #[arg(long)]
+    pub json: bool,
 }
 
-/// Whether standard output is reserved for [`result`].
-pub fn prints_only_results() -> bool {
-    PRINTS_ONLY_RESULTS.load(Ordering::Relaxed)
-}
+impl Output {
+    /// Prints the result as JSON, if that was asked for.
+    pub fn result(self, value: &impl serde::Serialize) -> Result<(), Failure> {
+        match self.json {
+            true => print(format_args!("{}", to_json(value)?)),
+            false => Ok(()),
+        }
+    }
 
-/// Prints the result of a command as JSON, if that was asked for.
-pub fn result(value: &impl serde::Serialize) -> Result<(), Failure> {
-    match prints_only_results() {
-        true => write(format_args!("{}", to_json(value)?)),
-        false => Ok(()),
+    /// Prints text for people.
+    pub fn print(self, text: Arguments) -> Result<(), Failure> {
+        if self.json {
+            eprint!("{text}");
+            return Ok(());
+        }
+        print(text)
+    }
+
+    /// Like [`Output::print`], with a line break.
+    pub fn print_line(self, text: Arguments) -> Result<(), Failure> {
+        self.print(format_args!("{text}\n"))
     }
 }
 
@@ -33,15 +46,6 @@ pub fn result(value: &impl serde::Serialize) -> Result<(), Failure> {
 /// # Errors
 /// If writing fails, for example on a full disk.
 pub fn print(text: Arguments) -> Result<(), Failure> {
-    if prints_only_results() {
-        // As for every other note, the command continues if nobody reads it.
-        _ = io::stderr().write_fmt(text);
-        return Ok(());
-    }
-    write(text)
-}
-
-fn write(text: Arguments) -> Result<(), Failure> {
     let mut output = io::stdout().lock();
     match output.write_fmt(text).and_then(|()| output.flush()) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => {

@@ -1,7 +1,9 @@
 //! `skep restore`.
 
-mod arguments;
-mod choice;
+pub mod arguments;
+pub mod choice;
+pub mod cluster;
+pub mod instances;
 mod report;
 
 use std::io::IsTerminal;
@@ -17,76 +19,71 @@ use skep_data_dir::{DataDirState, inspect_data_dir, is_drill_data, set_drill_dat
 use skep_recovery::restore::{LayoutSource, RestoreRequest, restore};
 use tracing::{info, warn};
 
-use crate::address::{self, Selection};
+use self::arguments::{OfflineArguments, Verb};
+use self::choice::RestoreChoice;
+use self::cluster::Cluster;
+use crate::addressing::Target;
 use crate::configuration::Configuration;
 use crate::failure::{Code, Failure};
 use crate::interrupt::Interrupts;
-use crate::restore::arguments::RestoreCommand;
-use crate::restore_cluster::Cluster;
-use crate::{configuration, dev, logging, restore_instances};
-
-pub use arguments::{
-    ClusterArguments, MANAGEMENT, OfflineArguments, PointArguments, RestoreArguments,
-};
-pub use choice::{RestoreChoice, restore_choice, restore_time};
+use crate::noun::Noun;
+use crate::{configuration, dev_folder, logging};
 
 /// Runs the selected operation.
-pub async fn run(arguments: RestoreArguments) -> Result<(), Failure> {
-    match arguments.into_command()? {
-        RestoreCommand::Offline(_) if address::selection() == Some(Selection::Option) => {
-            let text = "--address names a running cluster, but this restores a data directory. Use 'skep restore cluster', or leave out --address";
-            Err(Failure::new(Code::Usage, text))
-        }
-        RestoreCommand::Offline(arguments) => {
+pub async fn run(target: &Target, noun: Noun<Verb, OfflineArguments>) -> Result<(), Failure> {
+    match noun.into_verb(Verb::Offline) {
+        Verb::Offline(arguments) => {
+            target.refuse_options("this restores a data directory. Use 'skep restore cluster', or leave out the option")?;
             let configuration = own_or_of_developer(arguments.config.config.as_deref())?;
             restore_directory(arguments, configuration, logging::begin_plain).await
         }
-        RestoreCommand::Cluster {
+        Verb::Cluster {
             point,
             restore_identity,
             cluster,
-        } => Cluster::new(cluster)?
+        } => Cluster::new(target, cluster)
+            .await?
             .restore(&point, restore_identity)
             .await
             .map(drop),
-        RestoreCommand::Undo {
+        Verb::Undo {
             restore,
             restore_identity,
             cluster,
         } => {
-            Cluster::new(cluster)?
+            Cluster::new(target, cluster)
+                .await?
                 .undo(&restore, restore_identity)
                 .await
         }
-        RestoreCommand::DiscardPrevious { restore, cluster } => {
-            Cluster::new(cluster)?.discard_previous(&restore).await
+        Verb::DiscardPrevious { restore, cluster } => {
+            Cluster::new(target, cluster)
+                .await?
+                .discard_previous(&restore)
+                .await
         }
-        RestoreCommand::Instances {
-            timeline,
-            dry_run,
-            config,
-            single,
-        } => restore_instances::run(&single, timeline, config.config.as_deref(), dry_run).await,
+        Verb::Instances(arguments) => instances::run(target, &arguments).await,
     }
 }
 
 /// Restores the data directory in place of running a broker, with a broker's log format.
 pub async fn offline(arguments: OfflineArguments) -> Result<(), Failure> {
     let configuration = configuration::of_broker(arguments.config.config.as_deref())?;
-    restore_directory(arguments, configuration, || _ = logging::begin()).await
+    restore_directory(arguments, configuration, |_| _ = logging::begin()).await
 }
 
 /// The configuration of `skep dev` if no store is configured, and nothing points to another broker.
 fn own_or_of_developer(
     file: Option<&std::path::Path>,
 ) -> Result<Configuration<BrokerConfig>, Failure> {
-    let own = dev::configuration_here(file)?;
-    if own.read.backup.store.is_some() || dev::backups_here().is_none() {
+    let own = dev_folder::configuration_here(file)?;
+    if own.read.backup.store.is_some() || dev_folder::backups_here().is_none() {
         return Ok(own);
     }
-    let folder = dev::FOLDER;
-    let of_dev = configuration::of_developer(file, &dev::storage_presets(folder.as_ref()))?;
-    if of_dev.read.data.directory != dev::data_directory() || of_dev.read.cluster.size() > 1 {
+    let folder = dev_folder::FOLDER;
+    let of_dev = configuration::of_developer(file, &dev_folder::storage_presets(folder.as_ref()))?;
+    if of_dev.read.data.directory != dev_folder::data_directory() || of_dev.read.cluster.size() > 1
+    {
         return Ok(own);
     }
     eprintln!("note: no backup store is configured; using the folder of 'skep dev', {folder}");
@@ -97,16 +94,16 @@ fn own_or_of_developer(
 async fn restore_directory(
     arguments: OfflineArguments,
     configuration: Configuration<BrokerConfig>,
-    begin_logging: fn(),
+    begin_logging: fn(bool),
 ) -> Result<(), Failure> {
     let (choice, timeline) = (arguments.point.choice()?, arguments.point.timeline);
     let configuration = configuration.with_drill(arguments.drill);
-    begin_logging();
+    begin_logging(arguments.output.json);
     for warning in &configuration.warnings {
         warn!("{warning}");
     }
     let (nonce, dry_run) = (&arguments.nonce, arguments.dry_run);
-    restore_configured(
+    let result = restore_configured(
         &configuration.read,
         choice,
         timeline,
@@ -118,7 +115,8 @@ async fn restore_directory(
         })?,
         arguments.defer_history,
     )
-    .await
+    .await?;
+    arguments.output.result(&result)
 }
 
 /// The given source, unless the variable of `--configured-layout` is set.
@@ -151,7 +149,8 @@ fn is_set(variable: &str) -> Result<bool, Failure> {
     }
 }
 
-/// The same with a configuration that has been read, after logging has started.
+/// The same with a configuration that has been read, after logging has started. Returns the result
+/// for programs.
 pub async fn restore_configured(
     config: &BrokerConfig,
     choice: RestoreChoice,
@@ -160,7 +159,7 @@ pub async fn restore_configured(
     dry_run: bool,
     layout: LayoutSource,
     defers_history: bool,
-) -> Result<(), Failure> {
+) -> Result<serde_json::Value, Failure> {
     let Some(store) = &config.backup.store else {
         return Err(Failure::new(
             Code::Usage,
@@ -220,7 +219,7 @@ pub async fn restore_configured(
         );
     }
     report::say(&restored, config, &request);
-    crate::output::result(&serde_json::json!({
+    Ok(serde_json::json!({
         "dryRun": dry_run,
         "directory": config.data.directory.display().to_string(),
         "backupId": restored.point.backup,

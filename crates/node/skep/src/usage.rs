@@ -3,77 +3,90 @@
 //! **Invariants**
 //! - An empty argument is an error. It usually comes from an unset shell variable, and must not
 //!   mean "no filter" or "no variables".
+//! - An option before a verb that does not take it is an error, since it would be ignored.
 //! - Errors escape the control characters of the arguments that they quote.
 
 use std::error::Error as _;
 use std::ffi::OsString;
 use std::io::Write as _;
+use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::error::{ContextValue, ErrorKind};
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::parser::ValueSource;
-use clap::{Arg, ArgMatches, Command, Error, FromArgMatches};
+use clap::{Arg, ArgMatches, Command, CommandFactory, Error, FromArgMatches};
 
-use crate::cli::Cli;
-use crate::failure::{Code, Failure};
-use crate::{address, grammar, http, output, text};
+use crate::addressing::Intent;
+use crate::cli::{self, Cli};
+use crate::text;
 
 /// A valid command line.
+#[derive(Debug)]
 pub struct Line {
-    /// With the released spelling of its command.
-    words: Vec<OsString>,
+    /// What to do.
+    pub command: cli::Command,
+    /// What its options mean for the choice of a cluster.
+    pub intent: Intent,
 }
 
-/// Checks the arguments, of which the first is the program's name.
+/// Parses the arguments, of which the first is the program's name.
 pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Line, Error> {
-    let mut command = grammar::abridged(grammar::command());
-    let mut words = Vec::from_iter(arguments);
-    grammar::complete(&command, &mut words);
-    if words.get(1).is_some_and(|it| it == grammar::CONNECTION) {
-        words.insert(2, "--help".into());
+    let mut program = Cli::command();
+    let all = program.try_get_matches_from_mut(arguments);
+    let all = all.map_err(|error| with_nouns(error, &program))?;
+    let (mut command, mut matches) = (&program, &all);
+    refuse_empty(command, matches)?;
+    while let Some((name, below)) = matches.subcommand() {
+        let verb = command.find_subcommand(name).expect("it has matched");
+        refuse_ignored(command, matches, verb)?;
+        (command, matches) = (verb, below);
+        refuse_empty(command, matches)?;
     }
-    let matches = command.try_get_matches_from_mut(&words)?;
-    refuse_empty(&command, &matches)?;
-    grammar::respell(&mut words);
-    Ok(Line { words })
+    let config = matches.try_get_one::<PathBuf>("config").ok().flatten();
+    let of_environment = || std::env::var_os("SKEP_CONFIG").map(PathBuf::from);
+    let intent = Intent {
+        is_destructive: command.get_arguments().any(|it| it.get_id() == "yes"),
+        config: config.cloned().or_else(of_environment),
+    };
+    let command = Cli::from_arg_matches(&all)?.command;
+    Ok(Line { command, intent })
 }
 
-impl Line {
-    /// Applies the options that all commands share, and returns the command.
-    pub async fn prepare(&self) -> Result<Cli, Failure> {
-        let wrong = |error: Error| Failure::new(Code::Usage, error.to_string());
-        let mut program = grammar::released();
-        let all = program.try_get_matches_from_mut(&self.words);
-        let all = all.map_err(wrong)?;
-        let (mut command, mut matches, mut path) = (&program, &all, Vec::new());
-        while let Some((name, below)) = matches.subcommand() {
-            command = command.find_subcommand(name).expect("it has matched");
-            matches = below;
-            path.push(name);
+/// Suggests the nouns of a verb that is given without one.
+fn with_nouns(mut error: Error, program: &Command) -> Error {
+    let Some(ContextValue::String(word)) = error.get(ContextKind::InvalidSubcommand) else {
+        return error;
+    };
+    // Otherwise the word follows a noun, whose command clap has given its full name.
+    if program
+        .get_subcommands()
+        .all(|it| it.get_bin_name().is_none())
+    {
+        let nouns = program
+            .get_subcommands()
+            .filter(|it| it.find_subcommand(word).is_some());
+        let commands = Vec::from_iter(nouns.map(|noun| format!("{} {word}", noun.get_name())));
+        if !commands.is_empty() {
+            error.insert(
+                ContextKind::SuggestedSubcommand,
+                ContextValue::Strings(commands),
+            );
         }
-        if grammar::has_result(&path.join(" ")) && matches.get_flag(grammar::JSON) {
-            output::print_only_results();
-        }
-        if command.get_arguments().any(|it| it.get_id() == "yes") {
-            http::name_the_cluster();
-        }
-        let addresses = address::choose(command, matches).await?;
-        self.with_addresses(&addresses).map_err(wrong)
     }
+    error
+}
 
-    /// The command, with these values for options that were not given.
-    pub fn with_addresses(&self, addresses: &[(&str, String)]) -> Result<Cli, Error> {
-        let mut program = grammar::released();
-        for (id, address) in addresses {
-            let address: &'static str = address.clone().leak();
-            let replace = |option: Arg| match option.get_id() == id {
-                true => option.env(None).default_value(address),
-                false => option,
-            };
-            program = grammar::everywhere(program, &|command| command.mut_args(replace));
-        }
-        Cli::from_arg_matches(&program.try_get_matches_from(&self.words)?)
-    }
+fn refuse_ignored(command: &Command, matches: &ArgMatches, verb: &Command) -> Result<(), Error> {
+    let is_ignored = |argument: &&Arg| {
+        let id = argument.get_id();
+        matches.value_source(id.as_str()) == Some(ValueSource::CommandLine)
+            && !(verb.get_arguments()).any(|it| it.get_id() == id && it.is_global_set())
+    };
+    let Some(argument) = command.get_arguments().find(is_ignored) else {
+        return Ok(());
+    };
+    let message = format!("'{argument}' cannot be used before '{}'", verb.get_name());
+    Err(verb.clone().error(ErrorKind::ArgumentConflict, message))
 }
 
 fn refuse_empty(command: &Command, matches: &ArgMatches) -> Result<(), Error> {
@@ -89,12 +102,7 @@ fn refuse_empty(command: &Command, matches: &ArgMatches) -> Result<(), Error> {
             return Err(command.clone().error(ErrorKind::InvalidValue, message));
         }
     }
-    match matches.subcommand() {
-        Some((name, matches)) => command
-            .find_subcommand(name)
-            .map_or(Ok(()), |command| refuse_empty(command, matches)),
-        None => Ok(()),
-    }
+    Ok(())
 }
 
 /// Prints a usage error, the help or the version, and returns the exit code.
@@ -137,7 +145,7 @@ mod tests {
         let bad = "a\u{1b}[2J\nforged\u{9b}\u{202e}";
         for words in [
             &[bad][..],
-            &["instance", bad],
+            &["instances", "show", bad],
             &["instances", "--state", bad],
             &["instances", &format!("--{bad}")],
             &["restore", "--to", bad],
@@ -153,7 +161,7 @@ mod tests {
     #[test]
     fn empty_arguments_are_refused_in_every_command() {
         for words in [
-            &["cancel", "order", ""][..],
+            &["instances", "cancel", "order", ""][..],
             &["start", "order", "--variables", ""],
             &["instances", "cancel", "order", "--address", ""],
             &["start", "order", "--business-id", " "],
@@ -170,6 +178,11 @@ mod tests {
     #[test]
     fn mistyped_commands_and_options_get_a_suggestion() {
         assert!(error(&["deploi"]).unwrap().contains("'deploy'"));
+        assert!(
+            error(&["suspend", "7"])
+                .unwrap()
+                .contains("'instances suspend'")
+        );
         assert!(error(&["jobs", "--faild"]).unwrap().contains("'--failed'"));
     }
 }

@@ -17,6 +17,7 @@ const WITHOUT_CIRCLES: &[&str] = &[
     "data-dir",
     "recovery",
     "protocol",
+    "skep",
     "state",
 ];
 

@@ -7,12 +7,12 @@ use serde::de::DeserializeOwned;
 use skep_admin::{Overview, RecoveryStatus};
 use skep_backup::BackupId;
 
+use crate::addressing::Target;
 use crate::backup::report::Report;
 use crate::backup::schedule::Schedule;
 use crate::backup::stranger::is_gateway;
-use crate::cli::TlsArguments;
 use crate::failure::{Code, Failure};
-use crate::http::Management;
+use crate::management::Management;
 
 const BACKUPS: &str = "/actuator/backups";
 const ALL_BACKUPS: &str = "/actuator/backups?all=true";
@@ -33,15 +33,18 @@ const TAKES_MAX: u32 = 10;
 /// The backups endpoint of a broker.
 pub struct Api {
     management: Management,
-    address: String,
 }
 
 impl Api {
-    pub fn new(address: &str, tls: &TlsArguments) -> Result<Api, Failure> {
-        Ok(Api {
-            management: Management::new(address, tls)?,
-            address: address.to_owned(),
-        })
+    pub async fn new(target: &Target) -> Result<Api, Failure> {
+        let hint = "--management, or read the backup store directly with --store";
+        let management = Management::with_hint(target, hint).await?;
+        Ok(Api { management })
+    }
+
+    /// Its address, for messages.
+    pub fn address(&self) -> String {
+        self.management.address()
     }
 
     /// Sends a request. If no management API answers, the error says what else does, if that is
@@ -53,11 +56,11 @@ impl Api {
         body: Option<String>,
     ) -> Result<(StatusCode, Bytes), Failure> {
         let answer = self.management.call(method, path, body).await;
-        if answer.is_err() && is_gateway(&self.address).await {
+        if answer.is_err() && is_gateway(&self.address()).await {
             let text = format!(
                 "a gateway answers at {}, not the management API, which has another port of the broker, usually 9600. Give its \
                  address with --management",
-                self.address
+                self.address()
             );
             return Err(Failure::new(Code::Unreachable, text));
         }
@@ -108,21 +111,20 @@ impl Api {
         parse(status, &body)
     }
 
-    /// What happens to the backups by itself; nothing if the broker is too old to say.
+    /// What happens to the backups by itself; nothing if the broker does not say.
     pub async fn schedule(&self) -> Schedule {
         let answer = self.call(Method::GET, SCHEDULE, None).await;
         let read = answer.and_then(|(status, body)| parse(status, &body));
         read.unwrap_or_default()
     }
 
-    /// What can be restored. Fails with `NotFound` if the broker has no backup store.
+    /// What can be restored. Fails with `NotFound` if the broker has no backup store, or does not
+    /// expose the endpoint.
     pub async fn recovery(&self) -> Result<RecoveryStatus, Failure> {
         match self.call(Method::GET, RECOVERY, None).await? {
-            (StatusCode::NOT_FOUND, _) => Ok(self.schedule().await.as_recovery()),
-            (status @ StatusCode::BAD_REQUEST, body) => Err(Failure::new(
-                Code::NotFound,
-                refused(status, &body).to_string(),
-            )),
+            (status @ (StatusCode::BAD_REQUEST | StatusCode::NOT_FOUND), body) => Err(
+                Failure::new(Code::NotFound, refused(status, &body).to_string()),
+            ),
             (status, body) => parse(status, &body),
         }
     }
@@ -133,7 +135,7 @@ impl Api {
         let path = format!("{TIMELINES}{query}");
         let (status, body) = self.call(Method::GET, &path, None).await?;
         if status == StatusCode::NOT_FOUND {
-            let text = "this broker runs an earlier release, or does not expose the backups endpoint. Add --store to read the backup store directly";
+            let text = "this broker does not expose the backups endpoint. Add --store to read the backup store directly";
             return Err(Failure::new(Code::Refused, text));
         }
         parse(status, &body)
@@ -160,11 +162,6 @@ impl Api {
         let (status, body) = self.call(Method::DELETE, STATE, None).await?;
         if status.is_success() {
             return Ok(());
-        }
-        // Earlier releases read the end of the path as a backup id.
-        if String::from_utf8_lossy(&body).contains("but was 'state'") {
-            let text = "this broker runs an earlier release, which cannot reset the backup state. Upgrade all brokers first";
-            return Err(Failure::new(Code::Refused, text));
         }
         Err(refused(status, &body))
     }

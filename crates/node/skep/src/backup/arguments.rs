@@ -4,39 +4,25 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use jiff::Timestamp;
 use skep_backup::{BackupId, Sample};
 
 use crate::backup::find::FindArguments;
 use crate::backup::reference::{BackupReference, new_backup_id, stored_reference};
-use crate::cli::{TlsArguments, duration};
-use crate::instances::GuardArguments;
-use crate::instances::since;
-use crate::standby::Confirmation;
+use crate::consent::{Confirmation, GuardArguments};
+use crate::time::{self, duration};
 
 /// `skep backup`.
 #[derive(Debug, Args)]
 pub struct BackupArguments {
     #[command(subcommand)]
-    pub command: BackupCommand,
+    pub command: Option<BackupCommand>,
     #[command(flatten)]
-    pub source: BackupSource,
+    pub source: SourceArguments,
 }
 
 /// Whom to ask about backups.
 #[derive(Debug, Args)]
-pub struct BackupSource {
-    /// Management API of a broker
-    #[arg(
-        long,
-        global = true,
-        value_name = "URL",
-        default_value = "http://127.0.0.1:9600",
-        env = "SKEP_MANAGEMENT"
-    )]
-    pub management: String,
-    #[command(flatten)]
-    pub tls: TlsArguments,
+pub struct SourceArguments {
     /// Read the configured backup store directly, or the one that FILE describes; works without a
     /// broker
     #[arg(long, global = true, value_name = "FILE", num_args = 0..=1, require_equals = true)]
@@ -265,9 +251,7 @@ pub enum BackupCommand {
 
 /// Parses `--since` into epoch milliseconds.
 fn since_ms(text: &str) -> Result<u64, String> {
-    let time = since(text)?.0.parse::<Timestamp>();
-    let time = time.map_err(|error| error.to_string())?;
-    Ok(time.as_millisecond().max(0).unsigned_abs())
+    Ok(time::past(text)?.as_millisecond().max(0).unsigned_abs())
 }
 
 fn sample(text: &str) -> Result<Sample, String> {

@@ -4,13 +4,14 @@ use serde_json::{Value, json};
 use skep_backup_service::store::check_store;
 use skep_blob::{CheckOutcome, CheckReport, CheckStep};
 
-use crate::backup::arguments::BackupSource;
-use crate::backup::store::{Proof, Store};
+use crate::backup::same_cluster::Proof;
+use crate::backup::source::BackupSource;
+use crate::backup::store::Store;
 use crate::failure::{Code, Failure};
 use crate::{output, text};
 
 /// Checks the store that the arguments name.
-pub async fn run(source: &BackupSource) -> Result<(), Failure> {
+pub async fn run(source: &BackupSource<'_>) -> Result<(), Failure> {
     let (store, broker) = Store::find(source, Proof::None).await?;
     let is_of_broker = !matches!(source.store, Some(Some(_)));
     if is_of_broker && broker.is_drill {

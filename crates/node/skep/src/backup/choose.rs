@@ -5,19 +5,19 @@ use skep_admin::{Branch, Overview};
 use skep_backup::history::describe_branch;
 
 use crate::backup::api::Api;
-use crate::backup::arguments::BackupSource;
+use crate::backup::source::BackupSource;
+use crate::consent::{self, Confirmation};
 use crate::failure::{Code, Failure};
-use crate::instances::is_consented;
-use crate::output;
-use crate::restore::{ClusterArguments, PointArguments, RestoreChoice};
-use crate::restore_cluster::Cluster;
-use crate::standby::Confirmation;
+use crate::output::{self, Output};
+use crate::restore::arguments::{ClusterArguments, PointArguments};
+use crate::restore::choice::RestoreChoice;
+use crate::restore::cluster::Cluster;
 use crate::table::to_json;
 use crate::text::line;
 
 /// Runs the command.
 pub async fn run(
-    source: BackupSource,
+    source: &BackupSource<'_>,
     timeline: Option<u32>,
     confirmation: Confirmation,
 ) -> Result<(), Failure> {
@@ -25,7 +25,7 @@ pub async fn run(
         let text = "a branch is chosen at a running cluster, so --store does not apply. Without one, run 'skep restore offline --timeline N'";
         return Err(Failure::new(Code::Usage, text));
     }
-    let api = Api::new(&source.management, &source.tls)?;
+    let api = Api::new(source.target).await?;
     let (history, mut text) = match api.history(None).await {
         Ok(history) => (history, String::new()),
         // An unrelated cluster may not read the store, and the refusal names its owner.
@@ -59,7 +59,7 @@ pub async fn run(
     }
     text += &format!(
         "The cluster at {} will continue with its present data, and restores will follow it.\n",
-        line(&source.management)
+        api.address()
     );
     if history.own_timeline != current {
         text += "The present owner of the backup store will refuse commands.\n";
@@ -69,7 +69,7 @@ pub async fn run(
         true => eprint!("{text}"),
         false => output::print(format_args!("{text}"))?,
     }
-    let is_chosen = !confirmation.dry_run && is_consented(&confirmation.consent, "Continue?")?;
+    let is_chosen = !confirmation.dry_run && consent::given(&confirmation.consent, "Continue?")?;
     if is_chosen {
         api.take_over().await?;
     }
@@ -84,7 +84,7 @@ pub async fn run(
 }
 
 async fn restore(
-    source: BackupSource,
+    source: &BackupSource<'_>,
     timeline: Option<u32>,
     confirmation: Confirmation,
     api: &Api,
@@ -94,12 +94,12 @@ async fn restore(
         to: Some(RestoreChoice::Newest),
         timeline,
     };
-    let cluster = Cluster::new(ClusterArguments {
-        management: source.management,
+    let arguments = ClusterArguments {
         dry_run: confirmation.dry_run,
         consent: confirmation.consent,
-        tls: source.tls,
-    })?;
+        output: Output::default(),
+    };
+    let cluster = Cluster::new(source.target, arguments).await?;
     match cluster.restore(&point, false).await? {
         true => api.take_over().await,
         false => Ok(()),

@@ -11,14 +11,15 @@ use skep_config::BackupStoreConfig;
 use skep_recovery::planning::continuation;
 use skep_system::clock::now_ms;
 
-use crate::backup::arguments::BackupSource;
 use crate::backup::reference::BackupReference;
-use crate::backup::store::{self, Proof, Store};
+use crate::backup::same_cluster::Proof;
+use crate::backup::source::BackupSource;
+use crate::backup::store::{self, Store};
 use crate::failure::{Code, Failure};
 use crate::{configuration, output};
 
 /// Copies the backup to the store that the file describes.
-pub async fn run(source: &BackupSource, id: BackupReference, to: &Path) -> Result<(), Failure> {
+pub async fn run(source: &BackupSource<'_>, id: BackupReference, to: &Path) -> Result<(), Failure> {
     let (ours, config) = Store::find(source, Proof::IfReachable).await?;
     let theirs = configuration::of_store(to)?;
     let is_sealed = |store: &BackupStoreConfig| matches!(store, BackupStoreConfig::Sealed(..));

@@ -10,44 +10,40 @@ use serde_json::{Value, json};
 use skep_admin::instances::{Instance, Mode, PointKind, Report, RestorePoint};
 
 pub use self::arguments::{FindArguments, PastArguments, instance_key};
-pub use self::backend::{has_store, prepare};
-use crate::backup::arguments::BackupSource;
-use crate::backup::store::Store;
-use crate::cli::TlsArguments;
+pub use self::backend::{local_store, prepare};
+use crate::backup::source::BackupSource;
 use crate::failure::Failure;
-use crate::instances::{Api, ConnectionArguments};
+use crate::rest::Api;
 use crate::{output, table, text};
 
+/// About a screen.
+const TABLE_ROWS: u32 = 50;
+/// The most that a broker finds in one run.
+const JSON_ROWS: u32 = 10_000;
 /// Elements that are shown of an instance.
 const ELEMENTS_SHOWN: usize = 5;
 /// Distinct warnings that are shown.
 const WARNINGS_SHOWN: usize = 20;
 
 /// `skep backup find`.
-pub async fn find(source: &BackupSource, arguments: FindArguments) -> Result<(), Failure> {
-    let urls = [arguments.rest.as_str(), &source.management];
-    let is_local = source.store.is_some() || has_store(source.config.as_deref(), &urls).await?;
-    let store = match is_local {
-        true => Some(Store::open(source).await?),
-        false => None,
-    };
-    let rest = ConnectionArguments {
-        rest: arguments.rest,
-        tls: TlsArguments {
-            authorities: source.tls.authorities.clone(),
-            certificate: source.tls.certificate.clone(),
-            key: source.tls.key.clone(),
-        },
-        credentials: arguments.credentials,
-    };
+pub async fn find(source: &BackupSource<'_>, arguments: FindArguments) -> Result<(), Failure> {
+    let store = local_store(source).await?;
+    let limit = arguments
+        .limit
+        .unwrap_or(if source.json { JSON_ROWS } else { TABLE_ROWS });
     let mut selection = arguments.past.selection(Mode::Find, &arguments.keys);
     selection.filter.tenant_id = arguments.tenant;
     selection.timeline = arguments.timeline;
     // One more than is shown tells whether there are more.
-    selection.limit = Some(arguments.limit + 1);
-    let (mut report, _) = prepare(store, Api::unscoped(&rest).await?, selection).await?;
-    let is_more = report.instances.len() > arguments.limit as usize;
-    report.instances.truncate(arguments.limit as usize);
+    selection.limit = Some(limit + 1);
+    let (mut report, _) = prepare(store, Api::connect(source.target).await, selection).await?;
+    let is_more = report.instances.len() > limit as usize;
+    report.instances.truncate(limit as usize);
+    if is_more && source.json {
+        eprintln!(
+            "warning: the output is incomplete: it has the first {limit} instances. Raise --limit, or narrow the options"
+        );
+    }
     match source.json {
         true => print_json(&report, listed),
         false => show(&report, is_more),

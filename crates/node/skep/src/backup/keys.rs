@@ -8,13 +8,15 @@ use skep_blob::{
 };
 use skep_config::BackupKeyConfig;
 
-use crate::backup::arguments::{BackupSource, KeysArguments};
-use crate::backup::store::{Proof, Store};
+use crate::backup::arguments::KeysArguments;
+use crate::backup::same_cluster::Proof;
+use crate::backup::source::BackupSource;
+use crate::backup::store::Store;
 use crate::failure::{Code, Failure};
 use crate::output;
 
 /// Adds or removes keys or rotates the data key, and lists the keys.
-pub async fn run(source: &BackupSource, arguments: KeysArguments) -> Result<(), Failure> {
+pub async fn run(source: &BackupSource<'_>, arguments: KeysArguments) -> Result<(), Failure> {
     let KeysArguments {
         add,
         remove,
@@ -22,6 +24,7 @@ pub async fn run(source: &BackupSource, arguments: KeysArguments) -> Result<(), 
         keep,
         guard,
     } = arguments;
+    let (store, config) = Store::find(source, Proof::Required).await?;
     let rotate = rotate || !remove.is_empty();
     let is_allowed = match &add {
         Some(file) if guard.dry_run => {
@@ -31,7 +34,6 @@ pub async fn run(source: &BackupSource, arguments: KeysArguments) -> Result<(), 
         _ => !rotate || guard.allow("Rotate the data key")?,
     };
     let (add, rotate) = (add.filter(|_| is_allowed), rotate && is_allowed);
-    let (store, config) = Store::find(source, Proof::Required).await?;
     let purpose = match rotate || add.is_some() {
         true => super::store::maintenance(&config),
         false => Purpose::Read,

@@ -1,117 +1,52 @@
 //! `skep backup`: through the management API of a broker, or directly with the store.
 
-mod api;
+pub mod api;
 mod arguments;
+mod backend;
 mod check_store;
 mod choose;
 mod copy;
 pub mod find;
 mod keys;
 mod progress;
-mod reference;
+pub mod reference;
 mod rehearse;
 mod report;
 mod same_cluster;
-mod schedule;
+pub mod schedule;
+pub mod source;
 pub mod store;
 mod stranger;
-mod timeline;
+pub mod timeline;
 mod verify;
 mod wait;
 
 use jiff::Timestamp;
-use skep_admin::Relation;
 use skep_backup::{BackupId, BackupState};
 use skep_backup_service::scheduler::retention::Decided;
 
-pub use crate::backup::api::Api;
-pub use crate::backup::arguments::BackupArguments;
-use crate::backup::arguments::{BackupCommand, BackupSource};
-pub use crate::backup::reference::{BackupReference, backup_reference};
-use crate::backup::report::Report;
-pub use crate::backup::schedule::{recovery_line, rough_ms};
-use crate::backup::store::Store;
-pub use crate::backup::timeline::time;
-use crate::backup::verify::Verification;
+pub use self::arguments::BackupArguments;
+use self::arguments::BackupCommand;
+use self::backend::{Backend, not_found};
+use self::reference::BackupReference;
+use self::schedule::recovery_line;
+use self::source::BackupSource;
+use self::store::Store;
+use self::verify::Verification;
+use crate::addressing::Target;
+use crate::consent::GuardArguments;
 use crate::failure::{Code, Failure};
-use crate::instances::GuardArguments;
 use crate::output;
 
-/// The source of information about backups.
-enum Backend {
-    /// A broker's management API.
-    Api(Box<Api>),
-    /// The configured store.
-    Store(Store),
-}
-
-impl Backend {
-    async fn open(source: &BackupSource) -> Result<Backend, Failure> {
-        if source.store.is_some() {
-            Store::open(source).await.map(Backend::Store)
-        } else {
-            Api::new(&source.management, &source.tls).map(|api| Backend::Api(Box::new(api)))
-        }
-    }
-
-    async fn list(&self) -> Result<Vec<Report>, Failure> {
-        match self {
-            Backend::Api(api) => api.list().await,
-            Backend::Store(store) => store.list().await,
-        }
-    }
-
-    /// The abandoned backups. A list is useful without them, and earlier releases have no history.
-    async fn abandoned(&self) -> Vec<skep_admin::BackupOverview> {
-        let history = match self {
-            Backend::Api(api) => api.history(Some(u64::MAX)).await,
-            Backend::Store(store) => store.history(u64::MAX).await,
-        };
-        let mut abandoned = history.unwrap_or_default().backups;
-        abandoned.retain(|backup| backup.relation == Relation::Abandoned);
-        abandoned
-    }
-
-    /// The id of the given backup. A base backup is the latest only if there is no other.
-    async fn find(&self, named: BackupReference) -> Result<BackupId, Failure> {
-        match named {
-            BackupReference::Id(id) => Ok(id),
-            BackupReference::Latest => {
-                let all = self.list().await?;
-                let asked_for = reference::highest(&all, |one| !one.backup_id.is_base());
-                asked_for.or_else(|_| reference::highest(&all, |_| true))
-            }
-        }
-    }
-
-    /// The status of a backup, even if it does not exist.
-    async fn status(&self, id: BackupId) -> Result<Report, Failure> {
-        match self {
-            Backend::Api(api) => api.show(id).await,
-            Backend::Store(store) => store.show(id).await,
-        }
-    }
-
-    async fn show(&self, id: BackupId) -> Result<Report, Failure> {
-        let report = self.status(id).await?;
-        match report.has_state(BackupState::DoesNotExist) {
-            true => Err(not_found(id)),
-            false => Ok(report),
-        }
-    }
-
-    async fn delete(&self, id: BackupId) -> Result<(), Failure> {
-        match self {
-            Backend::Api(api) => api.delete(id).await,
-            Backend::Store(store) => store.delete(id).await,
-        }
-    }
-}
-
 /// Runs a subcommand.
-pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
-    let source = arguments.source;
-    match arguments.command {
+pub async fn run(target: &Target, arguments: BackupArguments) -> Result<(), Failure> {
+    let source = BackupSource {
+        target,
+        store: arguments.source.store,
+        config: arguments.source.config,
+        json: arguments.source.json,
+    };
+    match arguments.command.unwrap_or(BackupCommand::List) {
         BackupCommand::Take { id, wait, timeout } => {
             let id = take(&source, id).await?;
             if wait {
@@ -127,7 +62,7 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
         BackupCommand::Choose {
             timeline,
             confirmation,
-        } => choose::run(source, timeline, confirmation).await?,
+        } => choose::run(&source, timeline, confirmation).await?,
         BackupCommand::List => list(&source).await?,
         BackupCommand::Timeline { since } => timeline::run(&source, since).await?,
         BackupCommand::Show { id } => {
@@ -143,8 +78,7 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
                 repair,
                 json: source.json,
             };
-            let cluster = || Api::new(&source.management, &source.tls);
-            let cluster = source.store.is_none().then_some(cluster);
+            let cluster = source.store.is_none().then_some(target);
             verification.run(&store, cluster).await?;
         }
         BackupCommand::CheckStore => check_store::run(&source).await?,
@@ -168,7 +102,7 @@ pub async fn run(arguments: BackupArguments) -> Result<(), Failure> {
 }
 
 /// Lists the backups. A broker adds the recovery status, even if it cannot read the store.
-async fn list(source: &BackupSource) -> Result<(), Failure> {
+async fn list(source: &BackupSource<'_>) -> Result<(), Failure> {
     let backend = Backend::open(source).await?;
     let api = match &backend {
         Backend::Api(api) if !source.json => Some(api),
@@ -202,7 +136,7 @@ async fn list(source: &BackupSource) -> Result<(), Failure> {
 
 /// Takes a backup. This needs the partitions, so the store alone is not enough. Without an id, the
 /// next free one is used.
-async fn take(source: &BackupSource, id: Option<BackupId>) -> Result<BackupId, Failure> {
+async fn take(source: &BackupSource<'_>, id: Option<BackupId>) -> Result<BackupId, Failure> {
     match (Backend::open(source).await?, id) {
         (Backend::Api(api), Some(id)) => api.take(id).await.map(|()| id),
         (Backend::Api(api), None) => api.take_next().await,
@@ -216,7 +150,7 @@ async fn take(source: &BackupSource, id: Option<BackupId>) -> Result<BackupId, F
 /// Deletes a backup. This also removes the remains of an interrupted deletion if the backup no
 /// longer exists. A backup with an unknown status is considered existing.
 async fn delete(
-    source: &BackupSource,
+    source: &BackupSource<'_>,
     id: BackupReference,
     guard: &GuardArguments,
 ) -> Result<(), Failure> {
@@ -259,12 +193,12 @@ async fn delete(
 }
 
 /// Resets the backup state, and names the backup that still restricts new ids.
-async fn reset_state(source: &BackupSource, guard: &GuardArguments) -> Result<(), Failure> {
+async fn reset_state(source: &BackupSource<'_>, guard: &GuardArguments) -> Result<(), Failure> {
     let Backend::Api(api) = Backend::open(source).await? else {
         let text = "only a running cluster can reset its backup state; leave out --store";
         return Err(Failure::new(Code::Usage, text));
     };
-    // The request names the cluster before the question.
+    // A cluster that cannot be reached fails before the question.
     api.list().await?;
     if !guard.allow("Forget the ids of deleted backups")? {
         return match source.json {
@@ -290,7 +224,7 @@ async fn reset_state(source: &BackupSource, guard: &GuardArguments) -> Result<()
 }
 
 /// Applies the rules for retention where the brokers may not delete.
-async fn clean(source: &BackupSource, guard: &GuardArguments) -> Result<(), Failure> {
+async fn clean(source: &BackupSource<'_>, guard: &GuardArguments) -> Result<(), Failure> {
     let dry_run = guard.dry_run;
     let store = match dry_run {
         true => Store::open(source).await?,
@@ -328,9 +262,4 @@ async fn clean(source: &BackupSource, guard: &GuardArguments) -> Result<(), Fail
 fn joined(ids: &[BackupId]) -> String {
     let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
     ids.join(", ")
-}
-
-fn not_found(id: BackupId) -> Failure {
-    let text = format!("there is no backup {id}. 'skep backup list' lists all backups");
-    Failure::new(Code::NotFound, text)
 }

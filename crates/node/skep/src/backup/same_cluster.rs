@@ -2,84 +2,90 @@
 //! backups of the cluster that it addresses. It must not act on it for another cluster.
 
 use std::collections::BTreeSet;
-use std::io::ErrorKind;
-use std::net::IpAddr;
-use std::time::Duration;
 
-use http::Uri;
 use jiff::Timestamp;
-use skep_config::{BackupStoreConfig, BrokerConfig};
-use tokio::net::TcpStream;
-use tokio::time::timeout;
+use skep_config::BrokerConfig;
 
+use crate::addressing::Target;
 use crate::backup::api::Api;
-use crate::backup::arguments::BackupSource;
 use crate::backup::report::Report;
-use crate::backup::store::{Proof, Store};
-use crate::dev;
+use crate::dev_folder;
 use crate::failure::{Code, Failure};
 
-/// A closed port of this machine refuses at once.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Whether the selected cluster has to confirm that a configured store is its own.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Proof {
+    /// No: the store may be one that it does not use yet.
+    None,
+    /// If it answers. The store of a lost cluster is needed most.
+    IfReachable,
+    /// Also if it does not answer, since the store will be changed. The broker that the
+    /// configuration itself describes may be stopped.
+    Required,
+}
 
-/// Refuses the store of `skep dev` unless `--management` addresses its broker.
+/// Refuses the store of `skep dev` unless the target is its broker. `ours` lists the store.
 pub async fn refuse_foreign_dev_store(
-    source: &BackupSource,
-    store: &BackupStoreConfig,
+    target: &Target,
     config: &BrokerConfig,
+    ours: impl AsyncFn() -> Result<Vec<Report>, Failure>,
 ) -> Result<(), Failure> {
-    if is_stopped_at(&source.management, config).await {
+    target.require_one_cluster().await?;
+    if is_stopped_dev(target, config).await {
         return Ok(());
     }
-    let theirs = Api::new(&source.management, &source.tls)?.list().await;
-    let ours = async { Store::at(store, config.clone())?.list().await }.await;
-    let is_same = theirs
-        .as_deref()
-        .ok()
-        .zip(ours.as_deref().ok())
-        .and_then(|(theirs, ours)| compare(theirs, ours));
-    let runs_there =
-        || own_address(&source.management, config).is_some() && dev::is_running(config);
-    if is_same.unwrap_or_else(runs_there) {
-        return Ok(());
-    }
-    let reason = match theirs {
+    let runs_there = || may_be_dev(target, config) && dev_folder::is_running(config);
+    let reason = match is_same_store(target, ours).await {
+        Ok(Some(true)) => return Ok(()),
+        Ok(None) | Err(_) if runs_there() => return Ok(()),
         Ok(_) => "has none of its backups".to_owned(),
         Err(failure) => format!("cannot confirm that it is its own ({failure})"),
     };
     let text = format!(
-        "the only backup store here is that of 'skep dev' in {}, and the cluster at --management {reason}. Name the store with --config FILE, --store=FILE, or ZEEBE_BROKER_DATA_BACKUP_STORE and the related variables",
-        dev::FOLDER
+        "the only backup store here is that of 'skep dev' in {}, and the selected cluster {reason}. Name the store with --config FILE, --store=FILE, or ZEEBE_BROKER_DATA_BACKUP_STORE and the related variables",
+        dev_folder::FOLDER
     );
     Err(Failure::new(Code::Usage, text))
 }
 
-/// Refuses a configured store that may not be that of the selected cluster.
+/// Refuses the configured store at `location` if it may not be that of a named cluster.
 pub async fn refuse_foreign(
-    source: &BackupSource,
-    store: &BackupStoreConfig,
+    target: &Target,
     config: &BrokerConfig,
+    location: &str,
+    ours: impl AsyncFn() -> Result<Vec<Report>, Failure>,
     proof: Proof,
 ) -> Result<(), Failure> {
-    if proof == Proof::None {
-        return Ok(());
-    }
-    let store = Store::at(store, config.clone())?;
-    let theirs = async { Api::new(&source.management, &source.tls)?.list().await }.await;
-    let reason = match theirs {
-        // The command itself reports a store that cannot be read.
-        Ok(theirs) => match store.list().await.map(|ours| compare(&theirs, &ours)) {
-            Ok(Some(false)) => "has other backups".to_owned(),
-            _ => return Ok(()),
-        },
-        Err(_) if proof == Proof::IfReachable => return Ok(()),
-        Err(failure) => format!("cannot confirm that it is its own ({failure})"),
+    target.require_one_cluster().await?;
+    let reason = match is_same_store(target, ours).await {
+        Ok(Some(false)) => "has other backups".to_owned(),
+        Err(failure) if proof == Proof::Required && !target.is_broker_of(config) => {
+            format!("cannot confirm that it is its own ({failure})")
+        }
+        _ => return Ok(()),
     };
     let text = format!(
-        "the configured backup store is {}, but the selected cluster {reason}. Name the store with --store=FILE, or select no cluster",
-        store.location()
+        "the configured backup store is {location}, but the selected cluster {reason}. Name the store with --store=FILE, or select no cluster"
     );
     Err(Failure::new(Code::Usage, crate::text::line(&text)))
+}
+
+/// `None` if the lists do not show it. Fails if the cluster does not list its backups.
+async fn is_same_store(
+    target: &Target,
+    ours: impl AsyncFn() -> Result<Vec<Report>, Failure>,
+) -> Result<Option<bool>, Failure> {
+    let api = Api::new(target).await?;
+    let attempt = async || {
+        let theirs = api.list().await?;
+        // The command itself reports a store that cannot be read.
+        Ok(ours().await.ok().and_then(|ours| compare(&theirs, &ours)))
+    };
+    match attempt().await {
+        // The first backup may have begun between the two lists.
+        Ok(Some(false)) => attempt().await,
+        other => other,
+    }
 }
 
 /// Whether two lists come from the same store; `None` if they do not show it.
@@ -100,26 +106,11 @@ fn upload_times(reports: &[Report]) -> BTreeSet<Timestamp> {
         .collect()
 }
 
-/// Whether `skep dev` would serve this URL, and nothing does.
-pub async fn is_stopped_at(url: &str, config: &BrokerConfig) -> bool {
-    let Some(address) = own_address(url, config) else {
-        return false;
-    };
-    let connected = timeout(PROBE_TIMEOUT, TcpStream::connect(address)).await;
-    matches!(connected, Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused)
+/// Whether the target has the ports of `skep dev` with this configuration, and nothing serves them.
+pub async fn is_stopped_dev(target: &Target, config: &BrokerConfig) -> bool {
+    may_be_dev(target, config) && target.is_stopped().await
 }
 
-/// The host and port of a URL, if `skep dev` would listen there with this configuration.
-fn own_address(url: &str, config: &BrokerConfig) -> Option<String> {
-    let url: Uri = url.parse().ok()?;
-    let (host, port) = (url.host()?, url.port_u16()?);
-    let ip = host.trim_matches(['[', ']']).parse::<IpAddr>();
-    let is_local = host == "localhost" || ip.is_ok_and(|ip| ip.is_loopback());
-    let rest = config
-        .gateway
-        .as_ref()
-        .and_then(|gateway| gateway.rest.as_ref());
-    let is_own = port == config.management.address.port()
-        || rest.is_some_and(|rest| rest.address.port() == port);
-    (is_local && is_own && config.cluster.size() == 1).then(|| format!("{host}:{port}"))
+fn may_be_dev(target: &Target, config: &BrokerConfig) -> bool {
+    config.cluster.size() == 1 && target.is_broker_of(config)
 }

@@ -16,20 +16,6 @@ pub struct Schedule {
     next_backup_at: Option<String>,
     /// How many scheduled backups have failed in a row.
     failures_in_a_row: u32,
-    /// How much work the store lacks, with a continuous backup.
-    milliseconds_behind: Option<u64>,
-}
-
-impl Schedule {
-    /// The status of a broker of an earlier release, which knows only what it has uploaded.
-    pub fn as_recovery(&self) -> RecoveryStatus {
-        RecoveryStatus {
-            continuous: self.milliseconds_behind.is_some(),
-            restorable: true,
-            milliseconds_behind: self.milliseconds_behind,
-            ..RecoveryStatus::default()
-        }
-    }
 }
 
 /// The line for a broker's response; none if there is nothing to report.
@@ -124,27 +110,6 @@ mod tests {
         assert_eq!(said(Some(1), None), "lacks the last 1s of work.");
         assert_eq!(said(None, None), "may lack recent work.");
         assert_eq!(said(Some(0), Some("a\nb")), "may lack recent work. a\\nb");
-    }
-
-    #[test]
-    fn an_earlier_broker_reports_its_lag_in_the_schedule() {
-        let said = |json| {
-            verdict(
-                &serde_json::from_str::<Schedule>(json)
-                    .unwrap()
-                    .as_recovery(),
-            )
-        };
-        assert_eq!(said("{}"), None);
-        assert_eq!(
-            said(r#"{"millisecondsBehind":1200}"#).unwrap(),
-            "The continuous backup lacks the last 2s of work."
-        );
-        assert!(
-            said(r#"{"millisecondsBehind":0}"#)
-                .unwrap()
-                .contains("has everything")
-        );
     }
 
     #[test]

@@ -20,12 +20,13 @@ use skep_config::{BackupStoreConfig, BrokerConfig};
 use skep_recovery::planning::continuation;
 use skep_system::clock::now_ms;
 
-use crate::backup::arguments::BackupSource;
+use crate::backup::progress;
 use crate::backup::reference::BackupReference;
 use crate::backup::report::Report;
-use crate::backup::{progress, same_cluster};
+use crate::backup::same_cluster::{self, Proof};
+use crate::backup::source::BackupSource;
 use crate::failure::{Code, Failure};
-use crate::{address, configuration, dev};
+use crate::{configuration, dev_folder};
 
 /// Chunks read in parallel; each takes a few MiB of memory.
 const READS: usize = 8;
@@ -41,17 +42,6 @@ pub const fn maintenance(config: &BrokerConfig) -> Purpose {
     }
 }
 
-/// Whether the selected cluster has to confirm that a configured store is its own.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Proof {
-    /// No: the store may be one that it does not use yet.
-    None,
-    /// If it answers. The store of a lost cluster is needed most.
-    IfReachable,
-    /// Always, since the store will be changed.
-    Required,
-}
-
 /// The configured store.
 pub struct Store {
     blobs: BlobRef,
@@ -60,21 +50,15 @@ pub struct Store {
 
 impl Store {
     /// The store that the arguments name, to delete, verify or repair its backups.
-    pub async fn open_writable(source: &BackupSource) -> Result<Store, Failure> {
+    pub async fn open_writable(source: &BackupSource<'_>) -> Result<Store, Failure> {
         let (store, config) = Store::find(source, Proof::Required).await?;
         let blobs = open_store(&store, maintenance(&config))?;
         Ok(Store { blobs, config })
     }
 
     /// The store that the arguments name, read-only.
-    pub async fn open(source: &BackupSource) -> Result<Store, Failure> {
+    pub async fn open(source: &BackupSource<'_>) -> Result<Store, Failure> {
         let (store, config) = Store::find(source, Proof::IfReachable).await?;
-        Store::at(&store, config)
-    }
-
-    /// The store of the broker with this configuration, or the one that another file describes.
-    pub fn configured(config: Option<&Path>, other: Option<&Path>) -> Result<Store, Failure> {
-        let (store, config) = settings(config, other)?;
         Store::at(&store, config)
     }
 
@@ -88,29 +72,22 @@ impl Store {
 
     /// The settings of the store that the arguments name, and of the broker.
     pub async fn find(
-        source: &BackupSource,
+        source: &BackupSource<'_>,
         proof: Proof,
     ) -> Result<(BackupStoreConfig, BrokerConfig), Failure> {
         let other = source.store.as_ref().and_then(Option::as_deref);
         let (store, config) = settings(source.config.as_deref(), other)?;
-        let is_named = other.is_some() || source.config.is_some() && config.backup.store.is_some();
-        if !is_named && dev::is_own_store(&store) {
-            same_cluster::refuse_foreign_dev_store(source, &store, &config).await?;
-        } else if address::is_explicit() && other.is_none() {
-            same_cluster::refuse_foreign(source, &store, &config, proof).await?;
-        } else if other.is_none()
-            && (address::selection().is_some()
-                || address::has_management_option()
-                || address::has_management_variable() && proof == Proof::Required)
-        {
-            // Reading another cluster's store changes nothing.
-            let must_match =
-                address::selection().is_some() && !is_named || proof == Proof::Required;
-            let proof = proof.min(Proof::IfReachable);
-            match same_cluster::refuse_foreign(source, &store, &config, proof).await {
-                Err(failure) if !must_match => eprintln!("warning: {failure}"),
-                checked => checked?,
-            }
+        if other.is_some() {
+            return Ok((store, config));
+        }
+        let is_configured = source.config.is_some() && config.backup.store.is_some();
+        if !is_configured && dev_folder::is_own_store(&store) {
+            let ours = async || Store::at(&store, config.clone())?.list().await;
+            same_cluster::refuse_foreign_dev_store(source.target, &config, ours).await?;
+        } else if source.target.is_named() && proof != Proof::None {
+            let ours = Store::at(&store, config.clone())?;
+            let (location, list) = (ours.location(), async || ours.list().await);
+            same_cluster::refuse_foreign(source.target, &config, &location, list, proof).await?;
         }
         Ok((store, config))
     }
@@ -335,7 +312,7 @@ fn settings(
     file: Option<&Path>,
     other: Option<&Path>,
 ) -> Result<(BackupStoreConfig, BrokerConfig), Failure> {
-    let configuration = dev::configuration_here(file)?;
+    let configuration = dev_folder::configuration_here(file)?;
     for warning in &configuration.warnings {
         eprintln!("warning: {}", crate::text::lines(&warning.to_string()));
     }
@@ -361,14 +338,14 @@ fn holder(what: &str) -> String {
 
 /// The store of `skep dev`, if it has one here, with the configured encryption key.
 fn store_of_developer(file: Option<&Path>) -> Result<Option<BackupStoreConfig>, Failure> {
-    let Some(backups) = dev::backups_here() else {
+    let Some(backups) = dev_folder::backups_here() else {
         return Ok(None);
     };
     eprintln!(
         "note: no backup store is configured; using that of 'skep dev' in {}",
         backups.display()
     );
-    let presets = dev::storage_presets(dev::FOLDER.as_ref());
+    let presets = dev_folder::storage_presets(dev_folder::FOLDER.as_ref());
     let configuration = configuration::of_developer(file, &presets)?;
     Ok(configuration.read.backup.store)
 }

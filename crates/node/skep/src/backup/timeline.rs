@@ -10,8 +10,8 @@ use skep_recovery::planning::preview;
 use skep_system::clock::now_ms;
 
 use crate::backup::api::Api;
-use crate::backup::arguments::BackupSource;
 use crate::backup::schedule::{rough_ms, verdict};
+use crate::backup::source::BackupSource;
 use crate::backup::store::Store;
 use crate::backup::timeline::drawing::draw;
 pub use crate::backup::timeline::drawing::time;
@@ -42,7 +42,7 @@ enum Summary {
 }
 
 /// Runs the command.
-pub async fn run(source: &BackupSource, since_ms: Option<u64>) -> Result<(), Failure> {
+pub async fn run(source: &BackupSource<'_>, since_ms: Option<u64>) -> Result<(), Failure> {
     let report = match source.store {
         Some(_) => read_store(&Store::open(source).await?, since_ms).await?,
         None => ask_broker(source, since_ms).await?,
@@ -61,9 +61,12 @@ pub async fn run(source: &BackupSource, since_ms: Option<u64>) -> Result<(), Fai
 }
 
 /// Falls back to the configured store, since the history is needed most when no broker runs.
-async fn ask_broker(source: &BackupSource, since_ms: Option<u64>) -> Result<Report, Failure> {
-    let api = Api::new(&source.management, &source.tls)?;
-    let history = match api.history(since_ms).await {
+async fn ask_broker(source: &BackupSource<'_>, since_ms: Option<u64>) -> Result<Report, Failure> {
+    let asked = async {
+        let api = Api::new(source.target).await?;
+        Ok::<_, Failure>((api.history(since_ms).await?, api))
+    };
+    let (history, api) = match asked.await {
         Err(failure) if failure.code() == Code::Unreachable => {
             let store = Store::open(source).await.map_err(|other| {
                 Failure::new(
@@ -77,7 +80,7 @@ async fn ask_broker(source: &BackupSource, since_ms: Option<u64>) -> Result<Repo
             );
             return read_store(&store, since_ms).await;
         }
-        history => history?,
+        asked => asked?,
     };
     let summary = match api.recovery().await {
         Ok(status) => Summary::Recovery(status),

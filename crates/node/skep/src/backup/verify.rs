@@ -14,10 +14,12 @@ use skep_backup::{
 };
 use skep_system::clock::now_ms;
 
+use crate::addressing::Target;
 use crate::backup::api::Api;
+use crate::backup::backend::Backend;
 use crate::backup::report::INDEX_OMITTED;
 use crate::backup::store::Store;
-use crate::backup::{Backend, wait};
+use crate::backup::wait;
 use crate::failure::{Code, Failure};
 use crate::{output, text};
 
@@ -64,11 +66,7 @@ impl Outcome {
 impl Verification {
     /// Verifies the backup and prints the damage. `cluster` provides the content that is missing in
     /// the store.
-    pub async fn run(
-        &self,
-        store: &Store,
-        cluster: Option<impl FnOnce() -> Result<Api, Failure>>,
-    ) -> Result<(), Failure> {
+    pub async fn run(&self, store: &Store, cluster: Option<&Target>) -> Result<(), Failure> {
         let asks = cluster.is_some();
         if self.repair && store.repair_cluster_manifest(self.id).await? {
             eprintln!(
@@ -149,7 +147,7 @@ impl Verification {
     async fn ask(
         &self,
         store: &Store,
-        cluster: impl FnOnce() -> Result<Api, Failure>,
+        cluster: &Target,
         outcome: &mut Outcome,
     ) -> Result<(), Failure> {
         match self.take(store, cluster).await {
@@ -167,12 +165,8 @@ impl Verification {
         }
     }
 
-    async fn take(
-        &self,
-        store: &Store,
-        cluster: impl FnOnce() -> Result<Api, Failure>,
-    ) -> Result<BackupId, Failure> {
-        let api = cluster()?;
+    async fn take(&self, store: &Store, cluster: &Target) -> Result<BackupId, Failure> {
+        let api = Api::new(cluster).await?;
         // The broker that answers may belong to another cluster.
         let (stored, shown) = (store.show(self.id).await?, api.show(self.id).await?);
         if !stored.is_same_backup(&shown) {

@@ -7,8 +7,8 @@ use indicatif::{ProgressBar, ProgressStyle};
 use skep_backup::{BackupId, BackupState};
 use tokio::time::Instant;
 
+use crate::backup::backend::{Backend, not_found};
 use crate::backup::report::{self, Report};
-use crate::backup::{Backend, not_found};
 use crate::failure::{Code, Failure};
 use crate::output;
 

@@ -7,22 +7,18 @@ use std::time::Duration;
 use clap::Args;
 use skep_protocol::Tenant;
 
-use crate::cli::{GatewayArguments, TenantArguments, duration, tenant};
+use crate::options::{TenantArguments, tenant};
+use crate::output::Output;
+use crate::time::duration;
 
 /// Far beyond real use, and far below an overflow of a deadline.
 const TIMEOUT_MAX: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
-/// Where commands that use gRPC look up names.
-#[derive(Debug, Args)]
-pub struct HintArguments {
-    /// Address of the REST API, to look up names and hidden variables [default: http://127.0.0.1:8080 with the
-    /// default gateway]
-    #[arg(long, value_name = "URL", env = "CAMUNDA_REST_ADDRESS")]
-    pub rest: Option<String>,
-}
-
 /// `skep publish`.
 #[derive(Debug, Args)]
+#[command(
+    after_help = "Example:\n  skep publish paid --correlation-key 4711 --variables '{\"amount\": 12}'"
+)]
 pub struct PublishArguments {
     /// Name of the message
     pub name: String,
@@ -46,13 +42,14 @@ pub struct PublishArguments {
     )]
     pub variables: String,
     #[command(flatten)]
-    pub hints: HintArguments,
-    #[command(flatten)]
-    pub gateway: GatewayArguments,
+    pub output: Output,
 }
 
 /// `skep deploy`.
 #[derive(Debug, Args)]
+#[command(
+    after_help = "Examples:\n  skep deploy order.bpmn discount.dmn\n  skep deploy --watch models"
+)]
 pub struct DeployArguments {
     /// Files to deploy together; of a folder, all .bpmn, .dmn and .form files in it
     #[arg(required = true, value_name = "PATH")]
@@ -67,13 +64,14 @@ pub struct DeployArguments {
     #[command(flatten)]
     pub tenant: TenantArguments,
     #[command(flatten)]
-    pub hints: HintArguments,
-    #[command(flatten)]
-    pub gateway: GatewayArguments,
+    pub output: Output,
 }
 
 /// `skep start`.
 #[derive(Debug, Args)]
+#[command(
+    after_help = "Examples:\n  skep start order --variables '{\"amount\": 12}' --count 100\n  skep start order --wait"
+)]
 pub struct StartArguments {
     /// Id of the process in its BPMN file
     pub process_id: String,
@@ -100,13 +98,24 @@ pub struct StartArguments {
     #[command(flatten)]
     pub tenant: TenantArguments,
     #[command(flatten)]
-    pub hints: HintArguments,
-    #[command(flatten)]
-    pub gateway: GatewayArguments,
+    pub output: Output,
 }
+
+const WORK_HELP: &str = "\
+Examples:
+  skep work payment --variables '{\"paid\": true}' --max 10
+  skep work payment --fail 'The bank is closed' --max 1
+  skep work payment --throw 3=CARD_DECLINED -- python3 pay.py
+
+A command gets the job's variables as JSON on standard input, and the environment variables
+SKEP_JOB_KEY, SKEP_JOB_TYPE, SKEP_JOB_RETRIES, SKEP_JOB_HEADERS (JSON), SKEP_PROCESS_INSTANCE_KEY,
+SKEP_ELEMENT_ID and SKEP_TENANT_ID. It may print a JSON object with new variables. An exit status
+other than 0 fails the job, with the end of standard error as the message. Ctrl-C waits for running
+commands; a second one kills them and returns their jobs.";
 
 /// `skep work`.
 #[derive(Debug, Args)]
+#[command(after_help = WORK_HELP)]
 pub struct WorkArguments {
     /// Type of the jobs
     #[arg(value_name = "TYPE")]
@@ -146,10 +155,6 @@ pub struct WorkArguments {
     /// A program to run for each job, with its arguments
     #[arg(last = true, value_name = "COMMAND", conflicts_with = "variables")]
     pub command: Vec<OsString>,
-    #[command(flatten)]
-    pub hints: HintArguments,
-    #[command(flatten)]
-    pub gateway: GatewayArguments,
 }
 
 /// `skep signal`.
@@ -168,15 +173,13 @@ pub struct SignalArguments {
     #[command(flatten)]
     pub tenant: TenantArguments,
     #[command(flatten)]
-    pub hints: HintArguments,
-    #[command(flatten)]
-    pub gateway: GatewayArguments,
+    pub output: Output,
 }
 
 fn timeout(text: &str) -> Result<Duration, String> {
     let time = duration(text)?;
     match (Duration::from_millis(1)..=TIMEOUT_MAX).contains(&time) {
         true => Ok(time),
-        false => Err("expected a time from 1ms to 720h".to_owned()),
+        false => Err("expected a time from 1ms to 30d".to_owned()),
     }
 }

@@ -12,14 +12,15 @@ use skep_gateway::proto::deployment::Metadata;
 
 use self::references::{Definition, Kind};
 use super::{DeployArguments, connect, refused_lines};
+use crate::addressing::Target;
 use crate::failure::{Code, Failure};
-use crate::{output, text};
+use crate::text;
 
 /// How often `--watch` reads the files. Polling also works on network and container mounts.
 const WATCH_INTERVAL: Duration = Duration::from_millis(300);
 
 /// `skep deploy`.
-pub async fn deploy(arguments: &DeployArguments) -> Result<(), Failure> {
+pub async fn deploy(target: &Target, arguments: DeployArguments) -> Result<(), Failure> {
     let mut warnings = Vec::new();
     let resources = files::resources(&arguments.files, &mut warnings);
     for warning in warnings {
@@ -27,12 +28,16 @@ pub async fn deploy(arguments: &DeployArguments) -> Result<(), Failure> {
     }
     let resources = resources?;
     match arguments.watch {
-        true => watch(arguments, resources).await,
-        false => deploy_once(arguments, &resources).await,
+        true => watch(target, &arguments, resources).await,
+        false => deploy_once(target, &arguments, &resources).await,
     }
 }
 
-async fn watch(arguments: &DeployArguments, first: Vec<proto::Resource>) -> Result<(), Failure> {
+async fn watch(
+    target: &Target,
+    arguments: &DeployArguments,
+    first: Vec<proto::Resource>,
+) -> Result<(), Failure> {
     eprintln!("Watching for changes; Ctrl-C stops");
     let (mut before, mut handled, mut reported) = (Ok(first), None, None);
     loop {
@@ -41,7 +46,7 @@ async fn watch(arguments: &DeployArguments, first: Vec<proto::Resource>) -> Resu
         // Files that are still being saved differ between two reads.
         if read == before && handled.as_ref() != Some(&read) {
             let failure = match &read {
-                Ok(resources) => deploy_once(arguments, resources).await.err(),
+                Ok(resources) => deploy_once(target, arguments, resources).await.err(),
                 Err(message) => Some(Failure::new(Code::Usage, message)),
             };
             let is_final = failure.as_ref().is_none_or(|failure| {
@@ -60,6 +65,7 @@ async fn watch(arguments: &DeployArguments, first: Vec<proto::Resource>) -> Resu
 }
 
 async fn deploy_once(
+    target: &Target,
     arguments: &DeployArguments,
     resources: &[proto::Resource],
 ) -> Result<(), Failure> {
@@ -67,7 +73,9 @@ async fn deploy_once(
     if arguments.dry_run {
         (defined, warnings) = dry_run::evaluate(resources)?;
         for definition in &defined {
-            output::print_line(format_args!("Would deploy {definition}"))?;
+            arguments
+                .output
+                .print_line(format_args!("Would deploy {definition}"))?;
             results.push(result_of(definition));
         }
     } else {
@@ -75,7 +83,7 @@ async fn deploy_once(
             resources: resources.to_vec(),
             tenant_id: arguments.tenant.id.clone(),
         };
-        let mut gateway = connect(&arguments.gateway).await?;
+        let mut gateway = connect(target).await?;
         let answer = gateway.deploy_resource(request).await;
         let (metadata, answer, _) = answer.map_err(refused_lines)?.into_parts();
         let values = metadata.get_all_bin("skep-warning-bin").iter();
@@ -89,13 +97,17 @@ async fn deploy_once(
             .filter_map(|one| one.metadata.as_ref())
             .map(described)
         {
-            output::print_line(format_args!("Deployed {definition} {details}"))?;
+            arguments
+                .output
+                .print_line(format_args!("Deployed {definition} {details}"))?;
             defined.push(definition);
             results.push(result);
         }
     }
-    output::result(&json!({"dryRun": arguments.dry_run, "definitions": results}))?;
-    warnings.extend(references::missing(arguments, resources, &defined).await);
+    arguments
+        .output
+        .result(&json!({"dryRun": arguments.dry_run, "definitions": results}))?;
+    warnings.extend(references::missing(target, arguments, resources, &defined).await);
     for warning in warnings {
         eprintln!("warning: {warning}");
     }

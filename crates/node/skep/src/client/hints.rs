@@ -8,12 +8,12 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::address::address_of;
-use super::arguments::{HintArguments, PublishArguments, StartArguments, WorkArguments};
-use crate::cli::GatewayArguments;
+use super::arguments::{StartArguments, WorkArguments};
+use crate::addressing::{ApiKind, Target};
 use crate::failure::Failure;
-use crate::instances::{Api, ConnectionArguments, Found, PAGE, delivery, hidden, text_of};
-use crate::{text, variables};
+use crate::rest::delivery::delivery;
+use crate::rest::{Api, Found, hidden, text_of};
+use crate::{text, variables_option};
 
 /// How long a suggestion may delay a command.
 pub const TIMEOUT: Duration = Duration::from_secs(5);
@@ -27,32 +27,25 @@ const LISTED_MAX: usize = 10;
 /// The share of two names that must match for one to be suggested.
 const SIMILARITY_MIN: f64 = 0.6;
 
-pub async fn connect(hints: &HintArguments, gateway: &GatewayArguments) -> Option<Api> {
-    let rest = match (&hints.rest, address_of(gateway)) {
-        (Some(rest), _) => rest.clone(),
-        (None, (address, false)) if matches!(&*address, "127.0.0.1:26500" | "localhost:26500") => {
-            "http://127.0.0.1:8080".to_owned()
-        }
-        // The credentials must not go to a guessed address.
-        (None, _) => return None,
-    };
-    let arguments = ConnectionArguments {
-        rest,
-        tls: gateway.tls.clone(),
-        credentials: gateway.credentials.clone(),
-    };
-    Api::unscoped(&arguments).await.ok()
+pub async fn connect(target: &Target) -> Option<Api> {
+    // The default address has no TLS, and must not get credentials that are meant to have it.
+    if !target.is_named()
+        && target
+            .url(ApiKind::Gateway)
+            .await
+            .ok()?
+            .starts_with("https:")
+    {
+        return None;
+    }
+    Api::connect(target).await.ok()
 }
 
 /// Reads `--variables`, and refuses the mask of a hidden variable as its value.
-pub async fn checked_variables(
-    given: &str,
-    hints: &HintArguments,
-    gateway: &GatewayArguments,
-) -> Result<String, Failure> {
-    let variables = variables::read(given)?;
+pub async fn checked_variables(target: &Target, given: &str) -> Result<String, Failure> {
+    let variables = variables_option::read(given)?;
     if !hidden::masked(&variables).is_empty()
-        && let Some(api) = connect(hints, gateway).await
+        && let Some(api) = connect(target).await
     {
         hidden::refuse_masks(&api, &variables).await?;
     }
@@ -60,15 +53,15 @@ pub async fn checked_variables(
 }
 
 /// The id of the deployed process whose id or name is closest to the one given.
-pub async fn similar_process(arguments: &StartArguments) -> Option<String> {
+pub async fn similar_process(target: &Target, arguments: &StartArguments) -> Option<String> {
     let search = async {
-        let api = connect(&arguments.hints, &arguments.gateway).await?;
-        let query = json!({"filter": {"isLatestVersion": true, "tenantId": arguments.tenant.id}, "page": {"limit": PAGE}});
-        api.search("/process-definitions/search", &query).await.ok()
+        let api = connect(target).await?;
+        let filter = json!({"isLatestVersion": true, "tenantId": arguments.tenant.id});
+        api.all("/process-definitions/search", &filter).await.ok()
     };
     closest(
         &arguments.process_id,
-        &timeout(TIMEOUT, search).await.ok()??.items,
+        &timeout(TIMEOUT, search).await.ok()??,
     )
 }
 
@@ -137,10 +130,10 @@ impl Rows<'_> {
 }
 
 /// Explains why a worker may have received no job.
-pub async fn no_jobs(arguments: &WorkArguments) -> Option<String> {
+pub async fn no_jobs(target: &Target, arguments: &WorkArguments) -> Option<String> {
     let search = async {
         let open = Rows {
-            api: &connect(&arguments.hints, &arguments.gateway).await?,
+            api: &connect(target).await?,
             path: "/jobs/search",
             filter: json!({"endTime": {"$exists": false}}),
         };
@@ -175,9 +168,9 @@ pub async fn no_jobs(arguments: &WorkArguments) -> Option<String> {
 }
 
 /// Says what became of a published message.
-pub async fn message_delivery(arguments: &PublishArguments, key: i64) -> Option<String> {
+pub async fn message_delivery(target: &Target, key: i64) -> Option<String> {
     let search = async {
-        let api = connect(&arguments.hints, &arguments.gateway).await?;
+        let api = connect(target).await?;
         let (path, deadline) = (
             format!("/messages/{key}"),
             Instant::now() + CORRELATION_TIMEOUT,
@@ -187,7 +180,7 @@ pub async fn message_delivery(arguments: &PublishArguments, key: i64) -> Option<
             sleep(CORRELATION_INTERVAL).await;
             message = api.get(&path).await.ok()?;
         }
-        Some(delivery(&api, message, LISTED_MAX as u32).await.ok()?.text)
+        Some(delivery(&api, message, LISTED_MAX).await.ok()?.text)
     };
     timeout(TIMEOUT, search).await.ok()?
 }

@@ -18,18 +18,17 @@ use skep_tls::Protocol;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Channel, Endpoint};
 
-pub use address::gateway_address;
 pub use arguments::{
     DeployArguments, PublishArguments, SignalArguments, StartArguments, WorkArguments,
 };
 pub use deploy::deploy;
 pub use publish::{publish, signal};
 pub use start::start;
-pub use status::status;
+pub use status::{StatusArguments, status};
 pub use work::work;
 
-use crate::cli::GatewayArguments;
-use crate::client::address::{address_of, who_answers};
+use self::address::{authority, who_answers};
+use crate::addressing::{ApiKind, Target};
 use crate::credentials::{self, Authorize};
 use crate::dialler;
 use crate::failure::{CREDENTIALS, Code, Failure, rejection_reason};
@@ -42,17 +41,16 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 type Gateway = GatewayClient<InterceptedService<Channel, Authorize>>;
 
-async fn connect(arguments: &GatewayArguments) -> Result<Gateway, Failure> {
-    connect_waiting(arguments, Duration::ZERO).await
+async fn connect(target: &Target) -> Result<Gateway, Failure> {
+    connect_waiting(target, Duration::ZERO).await
 }
 
 /// Connects for calls that the gateway may hold for this long.
-async fn connect_waiting(arguments: &GatewayArguments, wait: Duration) -> Result<Gateway, Failure> {
-    crate::address::require_known(&arguments.gateway)?;
-    let (address, tls) = address_of(arguments);
-    let scheme = if tls { "https" } else { "http" };
-    let endpoint = Endpoint::from_shared(format!("{scheme}://{address}")).map_err(|_| {
-        let address = text::line(&address);
+async fn connect_waiting(target: &Target, wait: Duration) -> Result<Gateway, Failure> {
+    let url = target.url(ApiKind::Gateway).await?;
+    let (address, tls) = (authority(url), url.starts_with("https:"));
+    let endpoint = Endpoint::from_shared(url.to_owned()).map_err(|_| {
+        let address = text::line(address);
         Failure::new(
             Code::Usage,
             format!(
@@ -60,8 +58,8 @@ async fn connect_waiting(arguments: &GatewayArguments, wait: Duration) -> Result
             ),
         )
     })?;
-    let dialler = dialler::connector(tls, &arguments.tls, Protocol::Http2)?;
-    let header = credentials::authorization(&arguments.credentials, &arguments.tls).await?;
+    let dialler = dialler::connector(tls, &target.tls, Protocol::Http2)?;
+    let header = credentials::authorization(&target.credentials, &target.tls).await?;
     let authorize = Authorize::new(header.as_deref())?;
     let endpoint = endpoint
         .timeout(CALL_TIMEOUT + wait)
@@ -83,16 +81,13 @@ async fn connect_waiting(arguments: &GatewayArguments, wait: Duration) -> Result
 const NO_HTTP2: &str = "the gateway cannot be used";
 
 /// Returns the result of a command. If no gateway answered, adds what else answers at the address.
-pub async fn introduced(
-    gateway: &GatewayArguments,
-    outcome: Result<(), Failure>,
-) -> Result<(), Failure> {
+pub async fn introduced(target: &Target, outcome: Result<(), Failure>) -> Result<(), Failure> {
     match outcome {
         Err(failure) if failure.to_string().starts_with(NO_HTTP2) => {
-            let (address, _) = address_of(gateway);
-            let who = who_answers(&address).await;
+            let address = authority(target.url(ApiKind::Gateway).await?);
+            let who = who_answers(address).await;
             Err(who.map_or(failure, |who| {
-                let text = format!("no gateway answers at {}: {who}", text::line(&address));
+                let text = format!("no gateway answers at {}: {who}", text::line(address));
                 Failure::new(Code::Unreachable, text)
             }))
         }

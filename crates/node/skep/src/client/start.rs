@@ -10,6 +10,7 @@ use serde_json::value::RawValue;
 use skep_gateway::proto;
 
 use super::{Gateway, IN_FLIGHT, StartArguments, connect, connect_waiting, hints, refused};
+use crate::addressing::Target;
 use crate::failure::{Code, Failure};
 use crate::{output, table, text};
 
@@ -19,10 +20,8 @@ const DISTRIBUTION_TIMEOUT: Duration = Duration::from_secs(1);
 const DISTRIBUTION_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Starts the instances. After a failure, it still reports those that were started.
-pub async fn start(arguments: &StartArguments) -> Result<(), Failure> {
-    let variables =
-        hints::checked_variables(&arguments.variables, &arguments.hints, &arguments.gateway)
-            .await?;
+pub async fn start(target: &Target, arguments: StartArguments) -> Result<(), Failure> {
+    let variables = hints::checked_variables(target, &arguments.variables).await?;
     let request = proto::CreateProcessInstanceRequest {
         bpmn_process_id: arguments.process_id.clone(),
         version: -1,
@@ -32,9 +31,9 @@ pub async fn start(arguments: &StartArguments) -> Result<(), Failure> {
         ..Default::default()
     };
     if arguments.wait {
-        return start_and_wait(arguments, request).await;
+        return start_and_wait(target, &arguments, request).await;
     }
-    let gateway = connect(&arguments.gateway).await?;
+    let gateway = connect(target).await?;
     let failure = OnceCell::new();
     let keys: Vec<i64> = stream::iter(0..arguments.count)
         .take_while(|_| ready(failure.get().is_none()))
@@ -47,17 +46,19 @@ pub async fn start(arguments: &StartArguments) -> Result<(), Failure> {
     if !keys.is_empty() {
         // As text, since they exceed the integers of JavaScript.
         let keys = Vec::from_iter(keys.iter().map(i64::to_string));
-        output::result(&json!({"processInstanceKeys": keys}))?;
+        arguments
+            .output
+            .result(&json!({"processInstanceKeys": keys}))?;
     }
     match (failure.into_inner(), keys.as_slice()) {
-        (None, [key]) => {
-            output::print_line(format_args!("Started instance {key} of process {process}"))
-        }
-        (None, keys) => output::print_line(format_args!(
+        (None, [key]) => arguments
+            .output
+            .print_line(format_args!("Started instance {key} of process {process}")),
+        (None, keys) => arguments.output.print_line(format_args!(
             "Started {} instances of process {process}",
             keys.len()
         )),
-        (Some(status), []) => Err(not_started(arguments, status).await),
+        (Some(status), []) => Err(not_started(target, &arguments, status).await),
         (Some(status), keys) => {
             eprintln!(
                 "note: at least {} of {} instances were started",
@@ -70,10 +71,11 @@ pub async fn start(arguments: &StartArguments) -> Result<(), Failure> {
 }
 
 async fn start_and_wait(
+    target: &Target,
     arguments: &StartArguments,
     request: proto::CreateProcessInstanceRequest,
 ) -> Result<(), Failure> {
-    let gateway = connect_waiting(&arguments.gateway, arguments.timeout).await?;
+    let gateway = connect_waiting(target, arguments.timeout).await?;
     let request = proto::CreateProcessInstanceWithResultRequest {
         request: Some(request),
         request_timeout: arguments.timeout.as_millis() as i64,
@@ -103,7 +105,7 @@ async fn start_and_wait(
                     "note: the instance may have been started; see 'skep instances {process}'"
                 );
             }
-            return Err(not_started(arguments, status).await);
+            return Err(not_started(target, arguments, status).await);
         }
     };
     eprintln!(
@@ -113,8 +115,8 @@ async fn start_and_wait(
     // As raw JSON, numbers keep all their digits.
     let variables = RawValue::from_string(result.variables)
         .map_err(|error| Failure::new(Code::Internal, format!("read the result: {error}")))?;
-    if output::prints_only_results() {
-        return output::result(&Completed {
+    if arguments.output.json {
+        return arguments.output.result(&Completed {
             process_instance_keys: [result.process_instance_key.to_string()],
             variables,
         });
@@ -129,11 +131,15 @@ struct Completed {
     variables: Box<RawValue>,
 }
 
-async fn not_started(arguments: &StartArguments, status: tonic::Status) -> Failure {
+async fn not_started(
+    target: &Target,
+    arguments: &StartArguments,
+    status: tonic::Status,
+) -> Failure {
     if status.code() != tonic::Code::NotFound {
         return refused(status);
     }
-    let advice = match hints::similar_process(arguments).await {
+    let advice = match hints::similar_process(target, arguments).await {
         Some(id) => format!("Did you mean '{}'?", text::line(&id)),
         None => "'skep processes' lists the deployed processes".to_owned(),
     };

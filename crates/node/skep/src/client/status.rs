@@ -1,5 +1,8 @@
 //! `skep status`.
 
+mod details;
+
+use clap::Args;
 use serde_json::{Value, json};
 use skep_admin::conditions::Condition;
 use skep_admin::layout::BROKERS_MAX;
@@ -7,28 +10,34 @@ use skep_admin::verdict::Verdict;
 use skep_gateway::proto;
 use tonic::metadata::MetadataMap;
 
-use super::address::address_of;
+use self::details::status_details;
+use super::address::authority;
 use super::{connect, refused};
-use crate::cli::StatusArguments;
+use crate::addressing::{ApiKind, Target};
 use crate::failure::Failure;
-use crate::restore_cluster::status_details;
 use crate::text::{counted, line};
 use crate::{output, table};
 
+/// `skep status`.
+#[derive(Debug, Args)]
+pub struct StatusArguments {
+    /// Print JSON, with all fields
+    #[arg(long)]
+    json: bool,
+}
+
 /// Prints the gateway's version, the topology, and the recovery status.
-pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
-    let gateway = &arguments.gateway;
-    let answer = connect(gateway)
+pub async fn status(target: &Target, arguments: StatusArguments) -> Result<(), Failure> {
+    let answer = connect(target)
         .await?
         .topology(proto::TopologyRequest {})
         .await;
     let (metadata, topology, _) = answer.map_err(refused)?.into_parts();
-    // Earlier releases do not send these.
     let header = |name: &str| metadata.get(name).and_then(|value| value.to_str().ok());
     let version = header("skep-version");
     let role = header("skep-site-role").unwrap_or("PRIMARY");
-    let (address, _) = address_of(gateway);
-    let details = status_details(&arguments.management, &gateway.tls, role == "PRIMARY").await;
+    let address = authority(target.url(ApiKind::Gateway).await?);
+    let details = status_details(target, role == "PRIMARY").await;
     let verdict = details.verdict.or_else(|| verdict_of_gateway(&metadata));
     if arguments.json {
         let json = json!({
@@ -44,6 +53,11 @@ pub async fn status(arguments: &StatusArguments) -> Result<(), Failure> {
             "notes": details.notes,
             "verdict": verdict,
         });
+        if metadata.contains_key("skep-conditions-truncated") {
+            eprintln!(
+                "warning: the output is incomplete: /actuator/health of each broker has more conditions"
+            );
+        }
         return output::print(format_args!("{}", table::to_json(&json)?));
     }
     let product = version.map_or_else(|| "Gateway".to_owned(), |version| format!("Skep {version}"));

@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use self::command::Program;
 use self::outcome::{Outcome, Tally};
 use super::{Gateway, IN_FLIGHT, WorkArguments, connect, hints, refused};
+use crate::addressing::Target;
 use crate::failure::{Code, Failure};
 use crate::interrupt::Interrupts;
 use crate::output;
@@ -43,6 +44,7 @@ enum Phase {
 }
 
 struct Worker<'a> {
+    target: &'a Target,
     arguments: &'a WorkArguments,
     gateway: Gateway,
     handler: Handler<'a>,
@@ -55,14 +57,15 @@ struct Worker<'a> {
 }
 
 /// `skep work`.
-pub async fn work(arguments: &WorkArguments) -> Result<(), Failure> {
+pub async fn work(target: &Target, arguments: WorkArguments) -> Result<(), Failure> {
     // Checked before jobs are activated: they would be unavailable to other workers until their
     // timeout.
-    let handler = handler(arguments).await?;
+    let handler = handler(target, &arguments).await?;
     let worker = Worker {
-        arguments,
+        target,
+        arguments: &arguments,
         handler,
-        gateway: connect(&arguments.gateway).await?,
+        gateway: connect(target).await?,
         phase: watch::Sender::new(Phase::Working),
         remaining: Cell::new(arguments.max.unwrap_or(u64::MAX)),
         last_job: Cell::new(Instant::now()),
@@ -91,13 +94,14 @@ pub async fn work(arguments: &WorkArguments) -> Result<(), Failure> {
     }
 }
 
-async fn handler(arguments: &WorkArguments) -> Result<Handler<'_>, Failure> {
+async fn handler<'a>(
+    target: &Target,
+    arguments: &'a WorkArguments,
+) -> Result<Handler<'a>, Failure> {
     if !arguments.command.is_empty() {
         return Program::new(arguments).map(Handler::Command);
     }
-    let variables =
-        hints::checked_variables(&arguments.variables, &arguments.hints, &arguments.gateway)
-            .await?;
+    let variables = hints::checked_variables(target, &arguments.variables).await?;
     Ok(Handler::Constant(
         match (&arguments.fail, &arguments.throw[..]) {
             (Some(message), _) => Outcome::Fail(message.clone()),
@@ -171,7 +175,7 @@ impl Worker<'_> {
             if !jobs.is_empty() {
                 self.last_job.set(Instant::now());
             } else if !self.has_polled.replace(true)
-                && let Some(hint) = hints::no_jobs(self.arguments).await
+                && let Some(hint) = hints::no_jobs(self.target, self.arguments).await
             {
                 eprintln!("note: {hint}");
             }

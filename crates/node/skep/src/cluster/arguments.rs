@@ -4,7 +4,7 @@ use clap::{Args, value_parser};
 use serde_json::{Value, json};
 use skep_admin::layout::{BROKERS_MAX, PARTITIONS_MAX};
 
-use crate::standby::Confirmation;
+use crate::consent::Confirmation;
 
 pub const SCALE_HELP: &str = "\
 Examples:
@@ -18,7 +18,7 @@ refused or cancelled, and 9 if its outcome is unknown. Ctrl-C stops watching, bu
 
 /// `skep cluster scale`.
 #[derive(Debug, Default, Args)]
-pub struct Target {
+pub struct Scaling {
     /// Number of brokers: the highest ids leave, or the lowest unused ones join
     #[arg(long, value_name = "N", value_parser = up_to(BROKERS_MAX), conflicts_with_all = ["add", "remove"])]
     pub brokers: Option<u32>,
@@ -71,27 +71,27 @@ pub struct Execution {
     pub no_wait: bool,
 }
 
-impl From<Replacement> for Target {
-    fn from(replacement: Replacement) -> Target {
-        Target {
+impl From<Replacement> for Scaling {
+    fn from(replacement: Replacement) -> Scaling {
+        Scaling {
             add: vec![replacement.with],
             remove: vec![replacement.dead],
-            ..Target::default()
+            ..Scaling::default()
         }
     }
 }
 
-impl From<Removal> for Target {
-    fn from(removal: Removal) -> Target {
-        Target {
+impl From<Removal> for Scaling {
+    fn from(removal: Removal) -> Scaling {
+        Scaling {
             remove: removal.ids,
             force: removal.force,
-            ..Target::default()
+            ..Scaling::default()
         }
     }
 }
 
-impl Target {
+impl Scaling {
     /// The body of `PATCH /actuator/cluster`.
     pub fn body(&self) -> Value {
         json!({
@@ -115,18 +115,14 @@ mod tests {
     use crate::cli::Command;
     use crate::cluster::ClusterCommand;
 
-    fn parse(line: &str) -> Option<Target> {
+    fn parse(line: &str) -> Option<Scaling> {
         let words = ["skep", "cluster"].into_iter().chain(line.split(' '));
-        let Command::Cluster(arguments) = crate::usage::parse(words.map(Into::into))
-            .ok()?
-            .with_addresses(&[])
-            .ok()?
-            .command
-        else {
-            panic!("{line} is another command");
+        let line = crate::usage::parse(words.map(Into::into)).ok()?;
+        let Command::Cluster(cluster) = line.command else {
+            panic!("it is another command");
         };
-        Some(match arguments.command {
-            ClusterCommand::Scale { target, .. } => target,
+        Some(match cluster.arguments.command? {
+            ClusterCommand::Scale { scaling, .. } => scaling,
             ClusterCommand::Replace { replacement, .. } => replacement.into(),
             ClusterCommand::Remove { removal, .. } => removal.into(),
             other => panic!("{other:?} has no target"),

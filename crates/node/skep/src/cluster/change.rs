@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use skep_management::views::{ChangeStatus, ChangeView, ClusterView, PlanView, StepView};
 
-use super::arguments::{Execution, Target};
+use super::arguments::{Execution, Scaling};
 use super::{Cluster, report, wait};
 use crate::failure::{Code, Failure};
 use crate::interrupt::Interrupts;
@@ -25,7 +25,7 @@ impl Cluster {
     /// Plans, confirms and starts a change, and follows it.
     pub(super) async fn change(
         &self,
-        target: Target,
+        target: Scaling,
         execution: &Execution,
     ) -> Result<(), Failure> {
         let request = async |dry_run: bool| {

@@ -6,34 +6,39 @@ use clap::{Args, Subcommand};
 use serde::Serialize;
 use skep_protocol::access::{Permission, ResourceType};
 
-use crate::cli::{ConfigArguments, tenant};
-use crate::instances::{ConnectionArguments, GuardArguments, LimitArguments};
+use crate::configuration::ConfigArguments;
+use crate::consent::GuardArguments;
+use crate::noun::Noun;
+use crate::options::tenant;
+use crate::output::Output;
+use crate::rest::pager::LimitArguments;
+
+/// `skep identity`.
+#[derive(Debug, Args)]
+pub struct IdentityArguments {
+    #[command(subcommand)]
+    pub command: IdentityCommand,
+}
 
 /// What to manage or ask.
 #[derive(Debug, Subcommand)]
 pub enum IdentityCommand {
     /// Manage users. A new password is read from the terminal or from standard input.
-    #[command(subcommand)]
-    User(Action<User>),
+    User(Noun<Action<User>, Listing>),
     /// Manage groups and their members.
-    #[command(subcommand)]
-    Group(MemberAction),
+    Group(Noun<MemberAction, Listing>),
     /// Manage roles and their members.
-    #[command(subcommand)]
-    Role(MemberAction),
+    Role(Noun<MemberAction, Listing>),
     /// Manage tenants and their members.
-    #[command(subcommand)]
-    Tenant(MemberAction),
+    Tenant(Noun<MemberAction, Listing>),
     /// Manage the rules that match claims of tokens.
-    #[command(subcommand)]
-    MappingRule(Action<MappingRule>),
+    MappingRule(Noun<Action<MappingRule>, Listing>),
     /// Grant and revoke permissions.
-    #[command(subcommand)]
-    Authorization(AuthorizationAction),
+    Authorization(Noun<AuthorizationAction, OwnerListing>),
     /// Show the caller's groups, roles and tenants.
     Whoami(Reading),
     /// Change the caller's own password. The new one is read from the terminal or standard input.
-    ChangePassword(ConnectionArguments),
+    ChangePassword,
     /// Explain why a caller may or may not do something; exits with code 6 if it may not.
     Explain(Explain),
     /// List workers that were denied jobs for lack of a permission.
@@ -72,12 +77,7 @@ pub enum MemberAction {
 #[derive(Debug, Subcommand)]
 pub enum AuthorizationAction {
     /// List them, or those of one owner.
-    List {
-        #[command(flatten)]
-        owner: Owner,
-        #[command(flatten)]
-        listing: Listing,
-    },
+    List(OwnerListing),
     /// Show one.
     Show(Showing),
     /// Grant permissions to an owner.
@@ -90,7 +90,7 @@ pub enum AuthorizationAction {
         #[command(flatten)]
         grant: Grant,
         #[command(flatten)]
-        connection: ConnectionArguments,
+        output: Output,
     },
     /// Change the given fields of one.
     Update(Writing<Grant>),
@@ -103,8 +103,6 @@ pub struct Reading {
     /// Print JSON, with all fields
     #[arg(long)]
     pub json: bool,
-    #[command(flatten)]
-    pub connection: ConnectionArguments,
 }
 
 #[derive(Debug, Args)]
@@ -113,6 +111,14 @@ pub struct Listing {
     pub limit: LimitArguments,
     #[command(flatten)]
     pub reading: Reading,
+}
+
+#[derive(Debug, Args)]
+pub struct OwnerListing {
+    #[command(flatten)]
+    pub owner: Owner,
+    #[command(flatten)]
+    pub listing: Listing,
 }
 
 #[derive(Debug, Args)]
@@ -127,8 +133,6 @@ pub struct Showing {
 pub struct One {
     /// Its id, username or key
     pub id: String,
-    #[command(flatten)]
-    pub connection: ConnectionArguments,
 }
 
 #[derive(Debug, Args)]

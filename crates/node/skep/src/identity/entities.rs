@@ -6,12 +6,17 @@ use serde::Serialize;
 use serde_json::{Map, Value, json};
 
 use super::arguments::{
-    Action, AuthorizationAction, Deleting, Listing, MemberAction, One, Owner, Showing, Writing,
+    Action, AuthorizationAction, Deleting, Listing, MemberAction, One, Owner, OwnerListing,
+    Showing, Writing,
 };
+use crate::addressing::Target;
 use crate::credentials::segment;
 use crate::failure::{Code, Failure};
-use crate::instances::{Api, ConnectionArguments, listed};
-use crate::{output, table, text};
+use crate::noun::Noun;
+use crate::output::{self, Output};
+use crate::rest::Api;
+use crate::rest::view::View;
+use crate::{table, text};
 
 /// A kind of entity.
 pub struct Kind {
@@ -126,30 +131,36 @@ impl Kind {
     /// Runs an action. `password` is the new one of a user.
     pub async fn run<F: Args + Serialize>(
         &self,
+        target: &Target,
         action: Action<F>,
         password: Option<String>,
     ) -> Result<(), Failure> {
         let mut body = given(&json!({"password": password}));
         match action {
-            Action::List(listing) => self.list(&listing, Map::new()).await,
-            Action::Show(showing) => self.show(&showing).await,
+            Action::List(listing) => self.list(target, &listing, Map::new()).await,
+            Action::Show(showing) => self.show(target, &showing).await,
             Action::Create(Writing { fields, one }) => {
                 body.extend(given(&json!({self.fields[0].1: one.id, "name": one.id})));
                 body.extend(given(&fields));
-                self.create(&one.connection, body).await
+                self.create(target, body, Output::default()).await
             }
             Action::Update(Writing { fields, one }) => {
                 body.extend(given(&fields));
-                self.update(&one, body).await
+                self.update(target, &one, body).await
             }
-            Action::Delete(one) => self.delete(&one).await,
+            Action::Delete(one) => self.delete(target, &one).await,
         }
     }
 
     /// Runs an action on a group, a role or a tenant.
-    pub async fn run_with_members(&self, action: MemberAction) -> Result<(), Failure> {
+    pub async fn run_with_members(
+        &self,
+        target: &Target,
+        noun: Noun<MemberAction, Listing>,
+    ) -> Result<(), Failure> {
+        let action = noun.into_verb(|listing| MemberAction::Entity(Action::List(listing)));
         let (membership, method, verb, preposition) = match action {
-            MemberAction::Entity(action) => return self.run(action, None).await,
+            MemberAction::Entity(action) => return self.run(target, action, None).await,
             MemberAction::Assign(it) => (it, Method::PUT, "Added", "to"),
             MemberAction::Unassign(it) => (it, Method::DELETE, "Removed", "from"),
         };
@@ -163,27 +174,32 @@ impl Kind {
             self.path(&membership.one.id),
             segment(id)
         );
-        let api = Api::unscoped(&membership.one.connection).await?;
+        let api = Api::connect(target).await?;
         api.command(method, &path, &Value::Null).await??;
         self.report(&format!("{verb} {id} {preposition}"), &membership.one.id)
     }
 
-    async fn list(&self, listing: &Listing, filter: Map<String, Value>) -> Result<(), Failure> {
-        let api = Api::unscoped(&listing.reading.connection).await?;
-        let query = json!({"filter": filter, "page": {"limit": listing.limit.limit}});
-        let found = api
-            .search(&format!("{}/search", self.collection()), &query)
-            .await?;
+    async fn list(
+        &self,
+        target: &Target,
+        listing: &Listing,
+        filter: Map<String, Value>,
+    ) -> Result<(), Failure> {
+        let api = Api::connect(target).await?;
+        let (path, is_json) = (
+            format!("{}/search", self.collection()),
+            listing.reading.json,
+        );
+        let query = json!({"filter": filter});
+        let rows = api.list(&path, &query, listing.limit.rows(is_json)).await?;
         let (head, names): (Vec<&str>, Vec<&str>) = self.fields.iter().copied().unzip();
         let row = |item: &Value| names.iter().map(|name| cell(&item[name])).collect();
-        let rows = found.items.iter().map(row).collect();
         let nothing = format!("There are no {}s that the caller may read.", self.noun);
-        let text = listed(&head, rows, &[], found.total(), &nothing);
-        print(listing.reading.json, &found.items, text)
+        View::plain_list(rows, &head, row, &nothing).print(is_json)
     }
 
-    async fn show(&self, showing: &Showing) -> Result<(), Failure> {
-        let api = Api::unscoped(&showing.reading.connection).await?;
+    async fn show(&self, target: &Target, showing: &Showing) -> Result<(), Failure> {
+        let api = Api::connect(target).await?;
         let path = self.path(&showing.id);
         let mut entity = given(&api.get(&path).await?);
         let row = |&(head, name): &(&str, &str)| {
@@ -191,14 +207,10 @@ impl Kind {
         };
         let mut rows: Vec<_> = self.fields.iter().map(row).collect();
         for (members, field) in &MEMBERS[..self.members] {
-            let mut ids = Vec::new();
-            let take = |page: Vec<Value>| {
-                ids.extend(page.iter().map(|member| member[field].clone()));
-                !page.is_empty()
-            };
-            api.each_page(&format!("{path}/{members}/search"), &json!({}), take)
+            let all = api
+                .all(&format!("{path}/{members}/search"), &json!({}))
                 .await?;
-            let ids = Value::Array(ids);
+            let ids = Value::from_iter(all.iter().map(|member| member[field].clone()));
             rows.push(vec![members.to_uppercase().replace('-', " "), cell(&ids)]);
             entity.insert(format!("{field}s"), ids);
         }
@@ -207,24 +219,31 @@ impl Kind {
 
     async fn create(
         &self,
-        connection: &ConnectionArguments,
+        target: &Target,
         body: Map<String, Value>,
+        output: Output,
     ) -> Result<(), Failure> {
-        let api = Api::unscoped(connection).await?;
+        let api = Api::connect(target).await?;
         let created = api.post(&self.collection(), &body).await?;
-        output::result(&created)?;
-        self.report("Created", &cell(&created[self.fields[0].1]))
+        output.result(&created)?;
+        let id = text::line(&cell(&created[self.fields[0].1]));
+        output.print_line(format_args!("Created {} {id}", self.noun))
     }
 
     /// The route replaces all fields, so those that were not given are read first.
-    async fn update(&self, one: &One, changes: Map<String, Value>) -> Result<(), Failure> {
+    async fn update(
+        &self,
+        target: &Target,
+        one: &One,
+        changes: Map<String, Value>,
+    ) -> Result<(), Failure> {
         if changes.is_empty() {
             return Err(Failure::new(
                 Code::Usage,
                 "say what to change; --help lists the options",
             ));
         }
-        let (api, path) = (Api::unscoped(&one.connection).await?, self.path(&one.id));
+        let (api, path) = (Api::connect(target).await?, self.path(&one.id));
         let mut body = given(&api.get(&path).await?);
         body.retain(|name, _| self.fields[1..].iter().any(|field| field.1 == name));
         if TARGETS.iter().any(|name| changes.contains_key(*name)) {
@@ -235,8 +254,12 @@ impl Kind {
         self.report("Updated", &one.id)
     }
 
-    async fn delete(&self, Deleting { one, guard }: &Deleting) -> Result<(), Failure> {
-        let api = Api::unscoped(&one.connection).await?;
+    async fn delete(
+        &self,
+        target: &Target,
+        Deleting { one, guard }: &Deleting,
+    ) -> Result<(), Failure> {
+        let api = Api::connect(target).await?;
         // A caller may be allowed to delete what it may not read.
         let found = api
             .command(Method::GET, &self.path(&one.id), &Value::Null)
@@ -254,7 +277,7 @@ impl Kind {
 }
 
 /// Runs an action on authorizations.
-pub async fn authorizations(action: AuthorizationAction) -> Result<(), Failure> {
+pub async fn authorizations(target: &Target, action: AuthorizationAction) -> Result<(), Failure> {
     let of = |owner: Owner| {
         given(
             &owner
@@ -263,19 +286,23 @@ pub async fn authorizations(action: AuthorizationAction) -> Result<(), Failure> 
         )
     };
     match action {
-        AuthorizationAction::List { owner, listing } => {
-            AUTHORIZATIONS.list(&listing, of(owner)).await
+        AuthorizationAction::List(OwnerListing { owner, listing }) => {
+            AUTHORIZATIONS.list(target, &listing, of(owner)).await
         }
-        AuthorizationAction::Show(showing) => AUTHORIZATIONS.show(&showing).await,
+        AuthorizationAction::Show(showing) => AUTHORIZATIONS.show(target, &showing).await,
         AuthorizationAction::Create {
             owner,
             grant,
-            connection,
+            output,
         } => {
             let body = of(owner).into_iter().chain(given(&grant)).collect();
-            AUTHORIZATIONS.create(&connection, body).await
+            AUTHORIZATIONS.create(target, body, output).await
         }
-        AuthorizationAction::Update(it) => AUTHORIZATIONS.update(&it.one, given(&it.fields)).await,
-        AuthorizationAction::Delete(one) => AUTHORIZATIONS.delete(&one).await,
+        AuthorizationAction::Update(it) => {
+            AUTHORIZATIONS
+                .update(target, &it.one, given(&it.fields))
+                .await
+        }
+        AuthorizationAction::Delete(one) => AUTHORIZATIONS.delete(target, &one).await,
     }
 }

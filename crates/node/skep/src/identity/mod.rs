@@ -8,9 +8,10 @@ mod password;
 mod questions;
 mod recover;
 
-use self::arguments::Action;
-pub use self::arguments::IdentityCommand;
+pub use self::arguments::IdentityArguments;
+use self::arguments::{Action, AuthorizationAction, IdentityCommand};
 use self::entities::{GROUPS, MAPPING_RULES, ROLES, TENANTS, USERS};
+use crate::addressing::Target;
 use crate::failure::Failure;
 
 /// The examples in the help.
@@ -27,25 +28,39 @@ Examples:
   skep identity recover-admin ann --set-password";
 
 /// Runs a subcommand.
-pub async fn run(command: IdentityCommand) -> Result<(), Failure> {
-    match command {
-        IdentityCommand::User(action) => {
+pub async fn run(target: &Target, arguments: IdentityArguments) -> Result<(), Failure> {
+    match arguments.command {
+        IdentityCommand::User(noun) => {
+            let action = noun.into_verb(Action::List);
             let password = match &action {
                 Action::Create(_) => Some(password::read()?),
                 Action::Update(user) if user.fields.set_password => Some(password::read()?),
                 _ => None,
             };
-            USERS.run(action, password).await
+            USERS.run(target, action, password).await
         }
-        IdentityCommand::Group(action) => GROUPS.run_with_members(action).await,
-        IdentityCommand::Role(action) => ROLES.run_with_members(action).await,
-        IdentityCommand::Tenant(action) => TENANTS.run_with_members(action).await,
-        IdentityCommand::MappingRule(action) => MAPPING_RULES.run(action, None).await,
-        IdentityCommand::Authorization(action) => entities::authorizations(action).await,
-        IdentityCommand::Whoami(reading) => questions::whoami(&reading).await,
-        IdentityCommand::ChangePassword(connection) => password::change(connection).await,
-        IdentityCommand::Explain(arguments) => questions::explain(&arguments).await,
-        IdentityCommand::SkippedWorkers(reading) => questions::skipped_workers(&reading).await,
-        IdentityCommand::RecoverAdmin(arguments) => recover::run(arguments).await,
+        IdentityCommand::Group(noun) => GROUPS.run_with_members(target, noun).await,
+        IdentityCommand::Role(noun) => ROLES.run_with_members(target, noun).await,
+        IdentityCommand::Tenant(noun) => TENANTS.run_with_members(target, noun).await,
+        IdentityCommand::MappingRule(noun) => {
+            MAPPING_RULES
+                .run(target, noun.into_verb(Action::List), None)
+                .await
+        }
+        IdentityCommand::Authorization(noun) => {
+            entities::authorizations(target, noun.into_verb(AuthorizationAction::List)).await
+        }
+        IdentityCommand::Whoami(reading) => questions::whoami(target, &reading).await,
+        IdentityCommand::ChangePassword => password::change(target).await,
+        IdentityCommand::Explain(arguments) => questions::explain(target, &arguments).await,
+        IdentityCommand::SkippedWorkers(reading) => {
+            questions::skipped_workers(target, &reading).await
+        }
+        IdentityCommand::RecoverAdmin(arguments) => {
+            target.refuse_options(
+                "this works on a data directory. Name that with --data or --config",
+            )?;
+            recover::run(arguments).await
+        }
     }
 }

@@ -6,13 +6,14 @@ use http::Method;
 use serde_json::json;
 use skep_auth::PASSWORD_BYTES_MAX;
 
+use crate::addressing::Target;
 use crate::failure::{Code, Failure};
-use crate::instances::{Api, ConnectionArguments};
 use crate::output;
+use crate::rest::Api;
 
 /// Changes the caller's password. On a terminal, it asks for the current one unless that is given.
-pub async fn change(mut connection: ConnectionArguments) -> Result<(), Failure> {
-    let credentials = &mut connection.credentials;
+pub async fn change(target: &Target) -> Result<(), Failure> {
+    let mut credentials = target.credentials.clone();
     if credentials.username.is_some() && credentials.password.is_none() && io::stdin().is_terminal()
     {
         credentials.password = ask("Current password: ").ok();
@@ -24,7 +25,7 @@ pub async fn change(mut connection: ConnectionArguments) -> Result<(), Failure> 
         ));
     };
     let body = json!({"currentPassword": current, "newPassword": read()?});
-    let api = Api::unscoped(&connection).await?;
+    let api = Api::with_credentials(target, &credentials).await?;
     api.command(Method::PUT, "/authentication/me/password", &body)
         .await??;
     output::print_line(format_args!("Changed the password"))

@@ -4,18 +4,19 @@ use serde_json::{Value, json};
 
 use super::arguments::{Explain, Reading};
 use super::entities::{cell, given, print};
+use crate::addressing::Target;
 use crate::failure::{Code, Failure};
-use crate::instances::Api;
+use crate::rest::Api;
 use crate::table::table;
-use crate::{text, variables};
+use crate::{text, variables_option};
 
 fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
 
 /// Shows the caller.
-pub async fn whoami(reading: &Reading) -> Result<(), Failure> {
-    let me = Api::unscoped(&reading.connection)
+pub async fn whoami(target: &Target, reading: &Reading) -> Result<(), Failure> {
+    let me = Api::connect(target)
         .await?
         .get("/authentication/me")
         .await?;
@@ -35,12 +36,12 @@ pub async fn whoami(reading: &Reading) -> Result<(), Failure> {
 }
 
 /// Shows the chains of memberships that lead to a permission, or what would give it.
-pub async fn explain(arguments: &Explain) -> Result<(), Failure> {
+pub async fn explain(target: &Target, arguments: &Explain) -> Result<(), Failure> {
     let (user, client) = (arguments.user.as_ref(), arguments.client.as_ref());
     let claims = arguments
         .claims
         .as_deref()
-        .map(variables::read)
+        .map(variables_option::read)
         .transpose()?;
     let claims = claims
         .as_deref()
@@ -57,7 +58,7 @@ pub async fn explain(arguments: &Explain) -> Result<(), Failure> {
         "resourceId": arguments.resource,
         "tenantId": arguments.tenant,
     }));
-    let api = Api::unscoped(&arguments.reading.connection).await?;
+    let api = Api::connect(target).await?;
     let answer = api.post("/authorizations/explanation", &question).await?;
     print(arguments.reading.json, &answer, explanation(&answer))?;
     match answer["allowed"] == true {
@@ -108,7 +109,7 @@ fn explanation(answer: &Value) -> String {
 }
 
 /// Lists the workers for which jobs were skipped.
-pub async fn skipped_workers(reading: &Reading) -> Result<(), Failure> {
+pub async fn skipped_workers(target: &Target, reading: &Reading) -> Result<(), Failure> {
     const FIELDS: [(&str, &str); 6] = [
         ("WORKER", "worker"),
         ("CALLER", "callerId"),
@@ -117,7 +118,7 @@ pub async fn skipped_workers(reading: &Reading) -> Result<(), Failure> {
         ("TENANT", "tenantId"),
         ("LAST SKIPPED", "lastSkipped"),
     ];
-    let answer = Api::unscoped(&reading.connection)
+    let answer = Api::connect(target)
         .await?
         .get("/jobs/skipped-workers")
         .await?;

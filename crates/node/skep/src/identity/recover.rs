@@ -6,7 +6,7 @@ use skep_recovery::identity::request_admin;
 use super::arguments::RecoverAdmin;
 use super::password;
 use crate::failure::{Code, Failure};
-use crate::{configuration, dev, output, text};
+use crate::{configuration, dev_folder, output, text};
 
 /// Puts the request into the data directory, and waits for the broker's answer.
 pub async fn run(arguments: RecoverAdmin) -> Result<(), Failure> {
@@ -17,7 +17,7 @@ pub async fn run(arguments: RecoverAdmin) -> Result<(), Failure> {
     };
     let shown = directory.display();
     if !Hold::is_taken(&directory) {
-        let of_dev = dev::data_directory();
+        let of_dev = dev_folder::data_directory();
         let text = format!(
             "no broker is running in {shown}, or this user may not read it. Start the broker, and name its data directory with --config or --data ({} for 'skep dev')",
             of_dev.display()

@@ -1,5 +1,4 @@
-//! Applies one command to the instances that a filter selects: `skep cancel`, `suspend` and
-//! `resume`, and the common part of `migrate` and `delete`.
+//! Applies one verb to the instances that a filter selects.
 
 use std::collections::BTreeMap;
 
@@ -7,16 +6,13 @@ use futures::{FutureExt, StreamExt, stream};
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use super::api::{Api, INSTANCES, Refusal, field, text_of};
 use super::arguments::ChangeArguments;
-use super::consent;
-use super::migrate::verdict;
 use super::selection::{all_of, to_change};
+use crate::addressing::Target;
 use crate::failure::{Code, Failure};
-use crate::{output, text};
+use crate::rest::{Api, IN_FLIGHT, INSTANCES, Refusal, accepted, field, text_of};
+use crate::{consent, text};
 
-/// Commands on their way at the same time.
-pub const IN_FLIGHT: usize = 16;
 /// The most instances that one command changes.
 const INSTANCES_MAX: usize = 1_000_000;
 
@@ -40,40 +36,67 @@ const CANCEL: Action = Action {
     asks_from: 2,
 };
 
-/// `skep cancel`.
-pub async fn cancel(arguments: &ChangeArguments) -> Result<(), Failure> {
-    post_to_each(arguments, CANCEL, "cancellation").await
+/// `skep instances cancel`.
+pub async fn cancel(target: &Target, arguments: &ChangeArguments) -> Result<(), Failure> {
+    post_to_each(target, arguments, CANCEL, "cancellation").await
 }
 
-/// `skep suspend`.
-pub async fn suspend(arguments: &ChangeArguments) -> Result<(), Failure> {
+/// `skep instances suspend`.
+pub async fn suspend(target: &Target, arguments: &ChangeArguments) -> Result<(), Failure> {
     let action = Action {
         verb: "Suspend",
         done: "Suspended",
         states: (&["ACTIVE"], "active"),
         asks_from: 2,
     };
-    post_to_each(arguments, action, "suspension").await
+    post_to_each(target, arguments, action, "suspension").await
 }
 
-/// `skep resume`.
-pub async fn resume(arguments: &ChangeArguments) -> Result<(), Failure> {
+/// `skep instances resume`.
+pub async fn resume(target: &Target, arguments: &ChangeArguments) -> Result<(), Failure> {
     let action = Action {
         verb: "Resume",
         done: "Resumed",
         states: (&["SUSPENDED"], "suspended"),
         asks_from: 2,
     };
-    post_to_each(arguments, action, "resumption").await
+    post_to_each(target, arguments, action, "resumption").await
+}
+
+/// `skep instances delete`.
+pub async fn delete(target: &Target, arguments: &ChangeArguments) -> Result<(), Failure> {
+    let action = Action {
+        verb: "Delete",
+        done: "Deleted",
+        states: (&["COMPLETED", "TERMINATED"], "ended"),
+        asks_from: 1,
+    };
+    match arguments.dry_run {
+        true => apply(target, arguments, action, require_ended).await,
+        false => post_to_each(target, arguments, action, "deletion").await,
+    }
+}
+
+/// Stands in for the dry run that the deletion of an instance lacks.
+async fn require_ended(api: &Api, key: &str) -> Result<Result<(), Refusal>, Failure> {
+    let instance = api.get(&format!("/process-instances/{key}")).await?;
+    Ok(match instance["endDate"].is_string() {
+        true => Ok(()),
+        false => Err(Refusal {
+            status: StatusCode::CONFLICT,
+            detail: format!("instance {key} has not ended. Cancel it first"),
+        }),
+    })
 }
 
 /// Applies a command that has no parameters.
-pub async fn post_to_each(
+async fn post_to_each(
+    target: &Target,
     arguments: &ChangeArguments,
     action: Action,
     resource: &str,
 ) -> Result<(), Failure> {
-    apply(arguments, action, async |api: &Api, key: &str| {
+    apply(target, arguments, action, async |api: &Api, key: &str| {
         let query = if arguments.dry_run {
             "?dryRun=true"
         } else {
@@ -81,13 +104,14 @@ pub async fn post_to_each(
         };
         let path = format!("/process-instances/{key}/{resource}{query}");
         let answer = api.command(Method::POST, &path, &json!({})).await?;
-        Ok(answer.and_then(|answer| verdict(&answer)))
+        Ok(answer.and_then(|answer| accepted(&answer)))
     })
     .await
 }
 
 /// Selects the instances, asks, and calls `send` with the key of each.
 pub async fn apply(
+    target: &Target,
     arguments: &ChangeArguments,
     action: Action,
     send: impl AsyncFn(&Api, &str) -> Result<Result<(), Refusal>, Failure>,
@@ -97,7 +121,7 @@ pub async fn apply(
             "say which instances: by their keys, or as for 'skep instances'. \"*\" means all";
         return Err(Failure::new(Code::Usage, text));
     }
-    let api = Api::connect(&arguments.rest).await?;
+    let api = Api::of_tenant(target, &arguments.tenant).await?;
     for key in arguments.filter.keys().unwrap_or_default() {
         api.check_tenant(&[INSTANCES], key).await?;
     }
@@ -109,8 +133,8 @@ pub async fn apply(
         None => matching(&api, arguments, action).await?,
     };
     if keys.is_empty() && skipped.is_none() {
-        report(arguments.dry_run, &[], 0, 0)?;
-        return output::print_line(format_args!(
+        report(arguments, &[], 0, 0)?;
+        return arguments.output.print_line(format_args!(
             "No {} instance matches the filter",
             action.states.1
         ));
@@ -127,10 +151,12 @@ pub async fn apply(
     );
     let asks = keys.len() >= action.asks_from && !arguments.dry_run;
     if asks && !consent::given(&arguments.consent, &question)? {
-        return output::print_line(format_args!("Nothing was {}", action.done.to_lowercase()));
+        return arguments
+            .output
+            .print_line(format_args!("Nothing was {}", action.done.to_lowercase()));
     }
     let send = async |key: &str| send(&api, key).await;
-    send_all(&keys, action, arguments.dry_run, send).await?;
+    send_all(&keys, action, arguments, send).await?;
     skipped.map_or(Ok(()), |text| Err(Failure::new(Code::Refused, text)))
 }
 
@@ -150,7 +176,6 @@ async fn matching(
 ) -> Result<Selected, Failure> {
     let (states, _) = action.states;
     let mut filters = to_change(api, &arguments.filter).await?;
-    // Earlier releases take only one condition on the state.
     match filters.iter().find_map(|filter| field(filter, "state")) {
         None => filters.push(json!({"state": {"$in": states}})),
         Some(state) if states.contains(&state) => {}
@@ -179,7 +204,7 @@ async fn matching(
     };
     api.each_page("/process-instances/search", &filter, take)
         .await?;
-    if states.contains(&"COMPLETED") && crate::http::has_lacked_history() {
+    if states.contains(&"COMPLETED") && api.has_lacked_history() {
         let text = "the filter may match instances that are not restored yet. Run the command again when the history is complete";
         return Err(Failure::new(Code::Unreachable, text));
     }
@@ -198,26 +223,22 @@ async fn matching(
 
 /// Lets the gateway refuse values that it cannot compare reliably, such as hidden ones.
 async fn check_variables(api: &Api, filter: &Value) -> Result<(), Failure> {
-    let Some(variables) = filter["variables"].as_array() else {
-        return Ok(());
-    };
-    // During an upgrade, a path rules out a batch operation, but upgraded replicas answer the search.
-    let has_path = variables.iter().any(|one| one["path"].is_string());
-    let dry_run = "/process-instances/cancellation?dryRun=true";
-    match api
-        .command(Method::POST, dry_run, &json!({"filter": filter}))
-        .await?
-    {
-        Err(refusal) if !has_path || refusal.status != StatusCode::SERVICE_UNAVAILABLE => {
-            Err(refusal.into())
-        }
-        _ => Ok(()),
+    if filter["variables"].is_array() {
+        let dry_run = "/process-instances/cancellation?dryRun=true";
+        api.command(Method::POST, dry_run, &json!({"filter": filter}))
+            .await??;
     }
+    Ok(())
 }
 
-fn report(is_dry_run: bool, done: &[&str], gone: usize, refused: usize) -> Result<(), Failure> {
-    output::result(&json!({
-        "dryRun": is_dry_run,
+fn report(
+    arguments: &ChangeArguments,
+    done: &[&str],
+    gone: usize,
+    refused: usize,
+) -> Result<(), Failure> {
+    arguments.output.result(&json!({
+        "dryRun": arguments.dry_run,
         "processInstanceKeys": done,
         "notFoundCount": gone,
         "refusedCount": refused,
@@ -227,14 +248,18 @@ fn report(is_dry_run: bool, done: &[&str], gone: usize, refused: usize) -> Resul
 async fn send_all(
     keys: &[String],
     action: Action,
-    is_dry_run: bool,
+    arguments: &ChangeArguments,
     send: impl AsyncFn(&str) -> Result<Result<(), Refusal>, Failure>,
 ) -> Result<(), Failure> {
     let (tried, (_, state)) = (
         format!("Would {}", action.verb.to_lowercase()),
         action.states,
     );
-    let past = if is_dry_run { &tried } else { action.done };
+    let past = if arguments.dry_run {
+        &tried
+    } else {
+        action.done
+    };
     let mut answers = stream::iter(keys)
         .map(|key| send(key).map(move |answer| (key, answer)))
         .buffer_unordered(IN_FLIGHT);
@@ -244,7 +269,7 @@ async fn send_all(
             Ok(answer) => answer,
             Err(failure) => {
                 let (done, all) = (changed.len(), keys.len());
-                output::print_line(format_args!(
+                arguments.output.print_line(format_args!(
                     "{past} {done} of {all} instances, and perhaps some more, until a request failed"
                 ))?;
                 return Err(failure);
@@ -257,10 +282,12 @@ async fn send_all(
             Err(refusal) => refused.push(refusal),
         }
     }
-    report(is_dry_run, &changed, gone, refused.len())?;
+    report(arguments, &changed, gone, refused.len())?;
     let done = changed.len();
     if let ([key], 1) = (keys, done) {
-        return output::print_line(format_args!("{past} instance {key}"));
+        return arguments
+            .output
+            .print_line(format_args!("{past} instance {key}"));
     }
     if keys.len() > 1 {
         let ended = match gone {
@@ -268,7 +295,9 @@ async fn send_all(
             gone => format!("; {gone} were not {state}"),
         };
         let done = text::counted(done, "instance");
-        output::print_line(format_args!("{past} {done}{ended}"))?;
+        arguments
+            .output
+            .print_line(format_args!("{past} {done}{ended}"))?;
     }
     let count = refused.len();
     match refused.into_iter().next() {

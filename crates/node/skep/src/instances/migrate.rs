@@ -1,19 +1,20 @@
-//! `skep migrate`.
+//! `skep instances migrate`.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 
 use clap::Args;
-use http::{Method, StatusCode};
+use http::Method;
 use serde_json::{Value, json};
 
-use super::api::{Api, Refusal, text_of};
 use super::arguments::ChangeArguments;
 use super::change::{Action, apply};
-use crate::failure::{Code, Failure, rejection_reason};
+use crate::addressing::Target;
+use crate::failure::{Code, Failure};
+use crate::rest::{Api, Refusal, accepted, text_of};
 use crate::text;
 
-/// `skep migrate`.
+/// `skep instances migrate`.
 #[derive(Debug, Args)]
 pub struct MigrateArguments {
     /// The version to migrate to
@@ -34,8 +35,8 @@ fn mapping(text: &str) -> Result<(String, String), String> {
     Ok((from.to_owned(), to.to_owned()))
 }
 
-/// `skep migrate`.
-pub async fn migrate(arguments: &MigrateArguments) -> Result<(), Failure> {
+/// `skep instances migrate`.
+pub async fn migrate(target: &Target, arguments: &MigrateArguments) -> Result<(), Failure> {
     let action = Action {
         verb: "Migrate",
         done: "Migrated",
@@ -49,7 +50,7 @@ pub async fn migrate(arguments: &MigrateArguments) -> Result<(), Failure> {
             let detail = format!(
                 "instance {key} has this version already. Select the others with version:N"
             );
-            return Ok(Err(conflict(detail)));
+            return Ok(Err(Refusal::conflict(detail)));
         }
         let source = text_of(&instance, "processDefinitionKey");
         let known = plans.borrow().get(&source).cloned();
@@ -65,36 +66,21 @@ pub async fn migrate(arguments: &MigrateArguments) -> Result<(), Failure> {
         Ok(api
             .command(Method::POST, &path, &plan)
             .await?
-            .and_then(|answer| verdict(&answer)))
+            .and_then(|answer| accepted(&answer)))
     };
     apply(
+        target,
         &arguments.instances,
         action,
         async |api: &Api, key: &str| match send(api, key).await {
             // Another process or tenant may have the version.
             Err(failure) if failure.code() == Code::NotFound => {
-                Ok(Err(conflict(failure.to_string())))
+                Ok(Err(Refusal::conflict(failure.to_string())))
             }
             sent => sent,
         },
     )
     .await
-}
-
-fn conflict(detail: String) -> Refusal {
-    Refusal {
-        status: StatusCode::CONFLICT,
-        detail,
-    }
-}
-
-/// A dry run answers a rejection with status 200.
-pub fn verdict(answer: &[u8]) -> Result<(), Refusal> {
-    let preview: Value = serde_json::from_slice(answer).unwrap_or_default();
-    match preview["rejection"]["detail"].as_str() {
-        Some(detail) => Err(conflict(rejection_reason(detail).to_owned())),
-        None => Ok(()),
-    }
 }
 
 async fn plan(api: &Api, arguments: &MigrateArguments, instance: &Value) -> Result<Value, Failure> {

@@ -1,64 +1,106 @@
-//! The commands about what runs: find instances and see what they wait for, repair incidents,
-//! cancel, suspend, migrate, delete, set variables.
+//! `skep instances`: finds process instances, shows what they wait for, and changes them.
 //!
-//! **Invariants**
-//! - They use the public REST API and nothing else.
-//! - Whatever changes several instances counts them first and asks, and says afterwards what came
-//!   of it.
-//!
-//! **Absent on purpose**: starting instances and working on jobs, see `client`.
+//! **Invariant**: whatever changes several instances counts them first and asks, and says afterwards
+//! what came of it.
 
-mod api;
 mod arguments;
-mod backoff;
-mod batch;
-mod cause;
-mod cause_filter;
 mod change;
-mod consent;
-mod definitions;
-mod delete;
-mod filter;
-pub mod hidden;
-mod incidents;
-mod lists;
-mod messages;
+mod list;
 mod migrate;
-mod outcome;
-mod processes;
-mod retry;
 mod selection;
-mod set;
-mod tasks;
-mod timers;
 mod tree;
-mod view;
 mod wait_hints;
 mod waits;
 mod words;
-mod workers;
 
-pub use api::{Api, Found, PAGE, text_of};
-pub use arguments::key;
-pub use arguments::{
-    ChangeArguments, ConnectionArguments, ConsentArguments, IncidentsArguments, InstanceArguments,
-    InstancesArguments, JobsArguments, LimitArguments, RestArguments, SetArguments, State,
-    VariablesArguments,
-};
-pub use backoff::{BackoffCommand, backoff};
-pub use change::{cancel, resume, suspend};
-pub use consent::{GuardArguments, given as is_consented};
-pub use definitions::{DefinitionsArguments, decisions, forms};
-pub use delete::{DeleteCommand, delete};
-pub use filter::{Since, since};
-pub use incidents::incidents;
-pub use lists::{instances, jobs, variables};
-pub use messages::{MessagesArguments, delivery, messages};
-pub use migrate::{MigrateArguments, migrate};
-pub use processes::{ProcessesArguments, processes};
-pub use set::set;
-pub use tasks::{TasksArguments, tasks};
-pub use timers::{TimersCommand, timers};
-pub use tree::instance;
-pub use view::listed;
-pub use workers::{WorkersArguments, workers};
+use clap::Subcommand;
+
+pub use self::arguments::ListArguments;
+use self::arguments::{ChangeArguments, ShowArguments};
+use self::migrate::MigrateArguments;
+use crate::addressing::Target;
+use crate::client::{self, StartArguments};
+use crate::failure::Failure;
+use crate::noun::{Noun, refuse_unknown_verb};
+use crate::rest::Api;
+
+/// The end of the help of the noun and of its list.
+pub const HELP: &str = "\
+Examples:
+  skep instances order                       of the process order
+  skep instances orderId=4711                with this value of a variable
+  skep instances 'order*' --incident --since 2h
+  skep instances order --state active --watch
+  skep instances A-4711                      by business id, name, error message or value
+  skep instances order incident 'amount>5000' 'customer.name=Eva Novak'
+
+Each argument is one filter word:
+  a state      active, running (no incident), incident or stuck, suspended, completed, canceled
+  a variable   NAME=VALUE or NAME.FIELD=VALUE; also !=, <, <=, > and >=, in quotes
+  FIELD:VALUE  process, version, state, element or at, business, tag, key, parent, operation,
+               variable, text, error, cause, after and before (start), since and until (incident)
+  other text   an instance key, the id or name of a process, or text to search for
+
+Letter case is ignored. With --json, NAME=VALUE without wildcards matches exactly.";
+
+const CANCEL_HELP: &str = "\
+Examples:
+  skep instances cancel 2251799813685249
+  skep instances cancel order customer=17 --since 1d
+
+It takes the filter words of 'skep instances', but does not search: plain text is a process id, and
+values must match exactly. An unknown word beside a process is an error. It asks before it cancels
+more than one instance. A called instance can be cancelled only with its root instance.";
+
+const MIGRATE_HELP: &str = "\
+Examples:
+  skep instances migrate order version:1 --to-version 2 --dry-run
+  skep instances migrate 2251799813685249 --to-version 2 --map pay=collect-money
+
+Instances are selected as for 'skep instances cancel'. An element is mapped to the one with the same id, type
+and parent. A waiting event without a target is unsubscribed, and a timer without one starts anew.";
+
+/// The verbs of `skep instances`.
+#[derive(Debug, Subcommand)]
+pub enum Verb {
+    /// List process instances, the newest first.
+    #[command(after_help = HELP)]
+    List(ListArguments),
+    /// Show an instance as a tree, with what each of its elements waits for.
+    Show(ShowArguments),
+    /// Start process instances.
+    Start(StartArguments),
+    /// Cancel instances.
+    #[command(after_help = CANCEL_HELP)]
+    Cancel(ChangeArguments),
+    /// Suspend instances, which are selected as for 'skep instances cancel'.
+    Suspend(ChangeArguments),
+    /// Resume suspended instances, which are selected as for 'skep instances cancel'.
+    Resume(ChangeArguments),
+    /// Migrate instances to another version of their process.
+    #[command(after_help = MIGRATE_HELP)]
+    Migrate(MigrateArguments),
+    /// Delete the history of ended instances, which are selected as for 'skep instances cancel'.
+    Delete(ChangeArguments),
+}
+
+/// Runs a verb.
+pub async fn run(target: &Target, noun: Noun<Verb, ListArguments>) -> Result<(), Failure> {
+    let (arguments, has_verb) = match noun.verb {
+        None => (noun.default, false),
+        Some(Verb::List(arguments)) => (arguments, true),
+        Some(Verb::Show(it)) => return tree::instance(target, &it).await,
+        Some(Verb::Start(it)) => return client::start(target, it).await,
+        Some(Verb::Cancel(it)) => return change::cancel(target, &it).await,
+        Some(Verb::Suspend(it)) => return change::suspend(target, &it).await,
+        Some(Verb::Resume(it)) => return change::resume(target, &it).await,
+        Some(Verb::Migrate(it)) => return migrate::migrate(target, &it).await,
+        Some(Verb::Delete(it)) => return change::delete(target, &it).await,
+    };
+    let api = Api::of_tenant(target, &arguments.tenant).await?;
+    if !has_verb {
+        let is_known = async |word: &str| selection::is_known(&api, word).await;
+        refuse_unknown_verb::<Verb>("instances", &arguments.filter.words, is_known).await?;
+    }
+    list::list(&api, &arguments).await
+}

@@ -2,18 +2,18 @@
 //!
 //! **Invariants**
 //! - No condition replaces another one on the same field.
-//! - The id of a deployed process means that process, even if it is also a filter word.
+//! - The id of a process, also of a deleted one, means that process, even if it is a filter word.
 //! - A command changes only instances that the list shows for the same words.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 
-use super::api::{Api, PAGE, text_of};
 use super::arguments::InstanceFilter;
-use super::filter::{condition, is_key};
-use super::words::{self, KEY_DIGITS, Matching, Word};
+use super::words::{self, Matching, Word};
 use crate::failure::{Code, Failure};
+use crate::rest::filter::{condition, even_if_deleted};
+use crate::rest::{Api, text_of};
 use crate::text::line;
 
 const PROCESS: &str = "processDefinitionId";
@@ -24,7 +24,6 @@ pub async fn to_list(
     given: &InstanceFilter,
     matching: Matching,
 ) -> Result<Vec<Value>, Failure> {
-    let matching = supported(api, given, matching).await?;
     Ok(conditions(
         given,
         resolve_all(api, given, matching).await?,
@@ -34,17 +33,21 @@ pub async fn to_list(
 
 /// The conditions of a command that changes instances: exact matches among those of the list.
 pub async fn to_change(api: &Api, given: &InstanceFilter) -> Result<Vec<Value>, Failure> {
-    let matching = supported(api, given, Matching::Exact).await?;
-    let words = resolve_all(api, given, matching).await?;
+    let words = resolve_all(api, given, Matching::Exact).await?;
     check_processes(&words)?;
-    let mut all = conditions(given, words, matching);
-    if matching == Matching::Exact {
-        let words = resolve_all(api, given, Matching::Loose).await?;
-        let mut listed = conditions(given, words, Matching::Loose);
-        listed.retain(|condition| !all.contains(condition));
-        all.extend(listed);
-    }
+    let mut all = conditions(given, words, Matching::Exact);
+    let words = resolve_all(api, given, Matching::Loose).await?;
+    let mut listed = conditions(given, words, Matching::Loose);
+    listed.retain(|condition| !all.contains(condition));
+    all.extend(listed);
     Ok(all)
+}
+
+/// Whether a word is more than text to search for, or that text occurs in some instance.
+pub async fn is_known(api: &Api, word: &str) -> Result<bool, Failure> {
+    let anywhere = words::anywhere(word, &[json!({})]);
+    Ok(resolve(api, word, Matching::Loose).await? != Word::Text
+        || api.has("/process-instances/search", anywhere).await?)
 }
 
 /// An unknown process selects nothing. As an alternative to another one it would be ignored.
@@ -67,22 +70,6 @@ fn check_processes(words: &[(&str, Word)]) -> Result<(), Failure> {
     }
     eprintln!("note: {text}");
     Ok(())
-}
-
-async fn supported(
-    api: &Api,
-    given: &InstanceFilter,
-    wanted: Matching,
-) -> Result<Matching, Failure> {
-    // Keys need only their own partitions, which may be available while others are not.
-    let is_key = |word: &String| is_key(word) && word.len() >= KEY_DIGITS;
-    if given.words.iter().all(is_key) || api.has_extended_search().await? {
-        return Ok(wanted);
-    }
-    eprintln!(
-        "note: a broker is of an earlier release, so ids, names and values match only as written"
-    );
-    Ok(Matching::Compatible)
 }
 
 async fn resolve_all<'a>(
@@ -123,7 +110,7 @@ fn conditions(given: &InstanceFilter, words: Vec<(&str, Word)>, matching: Matchi
         given
             .since
             .iter()
-            .map(|since| json!({"startDate": {"$gte": since.0}})),
+            .map(|since| json!({"startDate": {"$gte": since.to_string()}})),
     );
     let all: Vec<&Value> = required.iter().chain(groups.values().flatten()).collect();
     let scopes = element_scopes(&all);
@@ -159,29 +146,21 @@ async fn resolve(api: &Api, word: &str, matching: Matching) -> Result<Word, Fail
     Ok(found.map_or(parsed, |condition| words::field(PROCESS, condition)))
 }
 
-/// The condition for the deployed processes that a text names, if there are any.
+/// The condition for the processes that a text names, if there are any. The instances of a process
+/// outlast its deletion.
 async fn process(api: &Api, name: &str, matching: Matching) -> Result<Option<Value>, Failure> {
-    let is_id = !deployed(api, json!({PROCESS: condition(name)}))
-        .await?
-        .is_empty();
+    let (path, state) = ("/process-definitions/search", even_if_deleted());
+    let is_id = api
+        .has(path, json!({PROCESS: condition(name), "state": state}))
+        .await?;
     if is_id || matching.is_exact() {
         return Ok(is_id.then(|| condition(name)));
     }
     let text = words::text(name, matching);
-    let ids = deployed(api, json!({"$or": [{PROCESS: text}, {"name": text}]})).await?;
+    let filter = json!({"$or": [{PROCESS: text}, {"name": text}], "state": state});
+    let versions = api.all(path, &filter).await?;
+    let ids = BTreeSet::from_iter(versions.iter().map(|item| text_of(item, PROCESS)));
     Ok((!ids.is_empty()).then(|| json!({"$in": ids})))
-}
-
-/// The ids of the deployed processes that match.
-async fn deployed(api: &Api, mut filter: Value) -> Result<Vec<String>, Failure> {
-    filter["isLatestVersion"] = json!(true);
-    let query = json!({"filter": filter, "page": {"limit": PAGE}});
-    let found = api.search("/process-definitions/search", &query).await?;
-    Ok(found
-        .items
-        .iter()
-        .map(|item| text_of(item, PROCESS))
-        .collect())
 }
 
 /// What being at an element means for each selected state. As in the console, the element is active
@@ -225,8 +204,7 @@ fn any_of(field: &str, mut filters: Vec<Value>) -> Value {
     }
 }
 
-/// The filter that matches if all of these do. It uses `$and`, which earlier releases lack, only
-/// for a repeated field.
+/// The filter that matches if all of these do. It uses `$and` only for a repeated field.
 pub fn all_of(filters: impl IntoIterator<Item = Value>) -> Value {
     let (mut merged, mut repeated) = (Map::new(), Vec::new());
     for mut filter in filters {

@@ -1,22 +1,23 @@
-//! `skep instance`: an instance as a tree of its elements, with what each of them waits for.
+//! `skep instances show`: an instance as a tree of its elements, with what each of them waits for.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fmt::Write as _;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use serde_json::{Value, json};
 
-use super::api::{Api, INSTANCES, field, text_of};
-use super::arguments::InstanceArguments;
-use super::view::{View, headline, show};
+use super::arguments::ShowArguments;
 use super::wait_hints::WaitHints;
 use super::waits;
+use crate::addressing::Target;
 use crate::failure::Failure;
+use crate::rest::view::{View, headline, show};
+use crate::rest::{Api, INSTANCES, field, text_of};
 use crate::text::line;
 
 /// Elements shown in one scope.
-const SHOWN_MAX: u64 = 100;
+const SHOWN_MAX: usize = 100;
 /// Elements of all scopes; the tree leaves out the rest.
 const ELEMENTS_MAX: usize = 2_000;
 /// Calls of processes within each other.
@@ -32,9 +33,9 @@ const CONTAINERS: [&str; 6] = [
     "AD_HOC_SUB_PROCESS_INNER_INSTANCE",
 ];
 
-/// `skep instance`.
-pub async fn instance(arguments: &InstanceArguments) -> Result<(), Failure> {
-    let api = Api::connect(&arguments.rest).await?;
+/// `skep instances show`.
+pub async fn instance(target: &Target, arguments: &ShowArguments) -> Result<(), Failure> {
+    let api = Api::of_tenant(target, &arguments.tenant).await?;
     api.check_tenant(&[INSTANCES], &arguments.key).await?;
     // Wait states have no filter for the tenant.
     let api = api.for_all_tenants();
@@ -50,6 +51,7 @@ pub async fn instance(arguments: &InstanceArguments) -> Result<(), Failure> {
             left: ELEMENTS_MAX,
             text: String::new(),
             hints: WaitHints::default(),
+            omissions: BTreeSet::new(),
         };
         let json = tree.instance(instance, "", 0).await?;
         if tree.left == 0 {
@@ -60,6 +62,8 @@ pub async fn instance(arguments: &InstanceArguments) -> Result<(), Failure> {
         Ok(View {
             json,
             text: tree.text + &hints,
+            omissions: tree.omissions.into_iter().collect(),
+            ..View::default()
         })
     })
     .await
@@ -74,6 +78,8 @@ struct Tree<'a> {
     left: usize,
     text: String,
     hints: WaitHints,
+    /// What the JSON lacks.
+    omissions: BTreeSet<String>,
 }
 
 /// What is known about the elements of an instance, by their keys.
@@ -104,10 +110,10 @@ impl Tree<'_> {
             let open = json!({"processInstanceKey": key, "state": "ACTIVE"});
             let known = Known {
                 waits: self
-                    .by_element("/element-instances/wait-states/search", &own)
+                    .by_element("element-instances/wait-states", &own)
                     .await?,
-                incidents: self.by_element("/incidents/search", &open).await?,
-                jobs: self.by_element("/jobs/search", &own).await?,
+                incidents: self.by_element("incidents", &open).await?,
+                jobs: self.by_element("jobs", &own).await?,
                 joins: self.joins(&instance, &indent).await,
             };
             instance["waitingJoins"] = json!(known.joins);
@@ -119,8 +125,8 @@ impl Tree<'_> {
         .boxed()
     }
 
-    /// The gateways at which tokens wait. They need the partition's leader and an upgraded cluster,
-    /// so the tree is also shown without them.
+    /// The gateways at which tokens wait. They need the partition's leader, so
+    /// the tree is also shown without them.
     async fn joins(&mut self, instance: &Value, indent: &str) -> Vec<Value> {
         if field(instance, "endDate").is_some() {
             return Vec::new();
@@ -133,32 +139,41 @@ impl Tree<'_> {
         {
             Ok(answer) => {
                 if answer["isTruncated"] == true {
-                    _ = writeln!(
-                        self.text,
-                        "{indent}(not all tokens at joining gateways are shown)"
+                    self.omit(
+                        indent,
+                        "not all tokens at joining gateways are shown".to_owned(),
                     );
                 }
                 answer["items"].as_array().cloned().unwrap_or_default()
             }
             Err(failure) => {
                 let reason = line(&failure.to_string());
-                _ = writeln!(
-                    self.text,
-                    "{indent}(tokens at joining gateways are not shown: {reason})"
+                self.omit(
+                    indent,
+                    format!("tokens at joining gateways are not shown: {reason}"),
                 );
                 Vec::new()
             }
         }
     }
 
+    fn omit(&mut self, indent: &str, what: String) {
+        _ = writeln!(self.text, "{indent}({what})");
+        self.omissions.insert(what);
+    }
+
     async fn by_element(
-        &self,
-        path: &str,
+        &mut self,
+        collection: &str,
         filter: &Value,
     ) -> Result<HashMap<String, Vec<Value>>, Failure> {
-        let query = json!({"filter": filter, "page": {"limit": ELEMENTS_MAX}});
+        let (path, query) = (format!("/{collection}/search"), json!({"filter": filter}));
+        let rows = self.api.list(&path, &query, ELEMENTS_MAX).await?;
+        if let Some(share) = rows.share() {
+            self.omit("", format!("only {share} {collection} are considered"));
+        }
         let mut found: HashMap<String, Vec<Value>> = HashMap::new();
-        for item in self.api.search(path, &query).await?.items {
+        for item in rows.items {
             let element = text_of(&item, "elementInstanceKey");
             found.entry(element).or_default().push(item);
         }
@@ -175,6 +190,9 @@ impl Tree<'_> {
     ) -> BoxFuture<'b, Result<Vec<Value>, Failure>> {
         async move {
             if self.left == 0 || depth == DEPTH_MAX {
+                self.omissions.insert(format!(
+                    "the tree ends at {ELEMENTS_MAX} elements or {DEPTH_MAX} levels"
+                ));
                 return Ok(Vec::new());
             }
             let mut filter = json!({"elementInstanceScopeKey": scope});
@@ -184,10 +202,15 @@ impl Tree<'_> {
             let query = json!({
                 "filter": filter,
                 "sort": [{"field": "elementInstanceKey"}],
-                "page": {"limit": SHOWN_MAX.min(self.left as u64)},
             });
-            let found = self.api.search("/element-instances/search", &query).await?;
-            let (total, mut elements) = (found.total(), Vec::new());
+            let (path, limit) = ("/element-instances/search", SHOWN_MAX.min(self.left));
+            let found = self.api.list(path, &query, limit).await?;
+            if let Some(share) = found.share() {
+                self.omissions.insert(format!(
+                    "it has {share} elements of scope {scope}. POST /v2{path} finds all"
+                ));
+            }
+            let (total, mut elements) = (found.total, Vec::new());
             self.left -= found.items.len().min(self.left);
             for element in found.items {
                 elements.push(self.element(element, known, indent, depth).await?);
@@ -249,12 +272,8 @@ impl Tree<'_> {
             element["elements"] = Value::Array(elements);
         } else if element_type == "CALL_ACTIVITY" && depth < DEPTH_MAX {
             let filter = json!({"parentElementInstanceKey": key});
-            let found = self
-                .api
-                .search("/process-instances/search", &json!({"filter": filter}))
-                .await?;
             let mut called = Vec::new();
-            for instance in found.items {
+            for instance in self.api.all("/process-instances/search", &filter).await? {
                 called.push(self.instance(instance, &inner, depth + 1).await?);
             }
             element["calledProcessInstances"] = Value::Array(called);

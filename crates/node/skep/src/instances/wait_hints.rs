@@ -1,13 +1,13 @@
-//! The commands that `skep instance` suggests for the waits that it shows.
+//! The commands that `skep instances show` suggests for the waits that it shows.
 
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::api::{Api, field, text_of};
-use super::tasks::JOB_TYPE;
-use super::workers::JOB_TYPES;
+use crate::rest::{Api, field, text_of};
+use crate::tasks::JOB_TYPE;
 use crate::text::line;
+use crate::workers::JOB_TYPES;
 
 /// More would bury the tree.
 const HINTS_MAX: usize = 10;

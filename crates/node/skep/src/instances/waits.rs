@@ -4,9 +4,9 @@ use std::fmt::Write as _;
 
 use serde_json::Value;
 
-use super::api::{field, text_of};
-use super::tasks::JOB_TYPE;
-use super::view::headline;
+use crate::rest::view::headline;
+use crate::rest::{field, text_of};
+use crate::tasks::JOB_TYPE;
 use crate::text::{counted, line};
 
 /// The line about a wait state; `jobs` are those of its element.

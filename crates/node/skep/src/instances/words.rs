@@ -4,8 +4,9 @@ use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use skep_recovery::instances::condition_of_json;
 
-use super::arguments::key;
-use super::filter::{condition, is_key, since};
+use crate::options::{is_key, key};
+use crate::rest::filter::{condition, containing, pattern};
+use crate::time;
 
 /// The digits of the smallest key. A search also looks for shorter numbers in variables.
 pub const KEY_DIGITS: usize = 16;
@@ -25,18 +26,16 @@ const OPERATORS: [(&str, &str); 7] = [
 pub enum Matching {
     /// For lists: in any letter case, and inside objects.
     Loose,
-    /// For lists that programs read: the same, but `NAME=VALUE` keeps its released, exact meaning.
+    /// For lists that programs read: the same, but `NAME=VALUE` matches exactly.
     Scripted,
     /// For commands that change instances.
     Exact,
-    /// For brokers of release 6db3a4c5: exact, and a dot is part of a variable's name.
-    Compatible,
 }
 
 impl Matching {
     /// Whether plain text is a process id, and not text to search for.
     pub fn is_exact(self) -> bool {
-        matches!(self, Matching::Exact | Matching::Compatible)
+        matches!(self, Matching::Exact)
     }
 }
 
@@ -83,7 +82,7 @@ pub fn field(name: &'static str, condition: Value) -> Word {
 
 fn named(name: &str, value: &str, matching: Matching) -> Result<Option<Word>, String> {
     let time = |field: &str, operator: &str| {
-        since(value).map(|time| Word::Required(json!({field: {operator: time.0}})))
+        time::past(value).map(|time| Word::Required(json!({field: {operator: time.to_string()}})))
     };
     Ok(Some(match name {
         "process" => Word::Process(value.to_owned()),
@@ -154,10 +153,6 @@ fn variable(word: &str, matching: Matching) -> Result<Word, String> {
     let is_json = serde_json::from_str::<IgnoredAny>(value).is_ok();
     let quoted = json!(value).to_string();
     let condition = match operator {
-        "$eq" if matching == Matching::Compatible => condition_of_json(value),
-        _ if matching == Matching::Compatible => {
-            return Err("a broker of an earlier release supports only NAME=VALUE".to_owned());
-        }
         "$eq" if is_json => json!({"$in": [value.trim(), quoted]}),
         "$eq" if matching == Matching::Exact || matches!(value, "" | "*") => {
             condition_of_json(value)
@@ -179,20 +174,11 @@ fn variable(word: &str, matching: Matching) -> Result<Word, String> {
     ))
 }
 
-/// Typed text has wildcards, but no escape character.
-fn pattern(text: &str) -> String {
-    text.replace('\\', "\\\\")
-}
-
-fn containing(text: &str) -> Value {
-    json!({"$ilike": format!("*{}*", pattern(text))})
-}
-
 /// The condition for a whole text field.
 pub fn text(value: &str, matching: Matching) -> Value {
     match matching {
         Matching::Loose | Matching::Scripted => json!({"$ilike": pattern(value)}),
-        Matching::Exact | Matching::Compatible => condition(value),
+        Matching::Exact => condition(value),
     }
 }
 

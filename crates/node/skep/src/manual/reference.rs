@@ -2,9 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use clap::{Arg, Command};
+use clap::{Arg, Command, CommandFactory};
 
-use crate::grammar::{self, VERBS};
+use crate::cli::Cli;
+
+/// The short cuts, and the verbs under which they are described.
+const SHORT_CUTS: [(&str, &str); 3] = [
+    ("skep start", "skep instances start"),
+    ("skep work", "skep jobs work"),
+    ("skep publish", "skep messages publish"),
+];
 
 /// An option of so many commands is described once.
 const SHARED_MIN: usize = 3;
@@ -18,7 +25,12 @@ struct Group {
     options: &'static [&'static str],
 }
 
-const GROUPS: [Group; 2] = [
+const GROUPS: [Group; 3] = [
+    Group {
+        link: "[addresses](#address-options)",
+        heading: "Address options",
+        options: &["address", "gateway", "rest", "management", "insecure"],
+    },
     Group {
         link: "[TLS](#tls-options)",
         heading: "TLS options",
@@ -61,19 +73,25 @@ fn describe(above: &Command, inherited: &[Arg], into: &mut Vec<Described>) {
             let is_same = |other: &Arg| other.get_id() == id && other.is_global_set();
             id != "help" && !inherited.iter().any(is_same)
         };
-        let arguments: Vec<Arg> = command.get_arguments().filter(is_own).cloned().collect();
+        let mut arguments: Vec<Arg> = command.get_arguments().filter(is_own).cloned().collect();
         let name = command.get_bin_name().expect("it has been built");
-        // A noun alone is its verb `list`, and a short cut is described as its verb.
-        if VERBS.iter().any(|it| name == format!("skep {}", it.2)) {
-            if !command.is_hide_set() {
-                describe(command, &[], into);
+        let is_short_cut = SHORT_CUTS.iter().any(|it| it.0 == name);
+        if command.get_name() != "help" && !command.is_hide_set() && !is_short_cut {
+            let mut described = command.clone();
+            // A noun alone has the options and examples of its default verb.
+            let mut verbs = ["list", "offline"].into_iter();
+            if let Some(verb) = verbs.find_map(|verb| command.find_subcommand(verb)) {
+                arguments.retain(Arg::is_global_set);
+                if verb.get_after_help() == command.get_after_help() {
+                    described = described.after_help(None);
+                }
             }
-        } else if command.get_name() != "help" && !command.is_hide_set() {
             into.push(Described {
-                command: command.clone(),
-                arguments: arguments.clone(),
+                command: described,
+                arguments,
             });
-            describe(command, &arguments, into);
+            let all = Vec::from_iter(command.get_arguments().cloned());
+            describe(command, &all, into);
         }
     }
 }
@@ -150,8 +168,8 @@ impl Section {
             heading = format!("{first} {{{}}} {last}", parents.join(", "));
         }
         let mut text = format!("### {heading}\n\n{}.\n\n", self.about);
-        // Without required options or alternatives, a usage only repeats heading and entries.
-        let adds_something = |usage: &String| usage.contains("--") || usage.contains('\n');
+        // Without required options, a usage only repeats heading and entries.
+        let adds_something = |usage: &String| usage.contains("--");
         if self.usages.iter().any(adds_something) {
             let usage = self.usages.join("\n");
             text.push_str(&format!("```text\n{usage}\n```\n\n"));
@@ -162,7 +180,7 @@ impl Section {
 
 #[test]
 fn the_manual_lists_every_command_and_option() {
-    let mut program = grammar::command();
+    let mut program = Cli::command();
     program.build();
     let mut commands = Vec::new();
     describe(&program, &[], &mut commands);
@@ -215,11 +233,9 @@ fn the_manual_lists_every_command_and_option() {
         text.extend(below.map(|(_, entry)| entry.as_str()));
         text.push('\n');
     }
-    text.push_str(
-        "### Short cuts and earlier spellings\n\n| spelling | the same as |\n|---|---|\n",
-    );
-    for (noun, verb, spelling) in VERBS.iter().filter(|it| it.1 != "list") {
-        text.push_str(&format!("| `skep {spelling}` | `skep {noun} {verb}` |\n"));
+    text.push_str("### Short cuts\n\n| short cut | the same as |\n|---|---|\n");
+    for (short_cut, verb) in SHORT_CUTS {
+        text.push_str(&format!("| `{short_cut}` | `{verb}` |\n"));
     }
     text.push('\n');
     skep_reference::check("command-line.md", "-p skep the_manual_lists", &text);

@@ -1,17 +1,25 @@
-//! The subcommands of `skep restore`, and the flags that select them as well.
+//! The subcommands of `skep restore`.
 
-use clap::builder::Resettable;
-use clap::{Arg, Args, Subcommand};
+use clap::{Args, Subcommand};
 
-use crate::backup::{BackupReference, backup_reference};
-use crate::cli::{ConfigArguments, TlsArguments};
+use crate::backup::reference::{BackupReference, backup_reference};
+use crate::configuration::ConfigArguments;
+use crate::consent::ConsentArguments;
 use crate::failure::{Code, Failure};
-use crate::instances::ConsentArguments;
+use crate::output::Output;
 use crate::restore::choice::{RestoreChoice, restore_time};
-use crate::restore_instances::InstancesToRestore;
+use crate::restore::instances::InstancesArguments;
 
-/// The default address of the management API.
-pub const MANAGEMENT: &str = "http://127.0.0.1:9600";
+/// The end of the help.
+pub const HELP: &str = "\
+Examples:
+  skep restore offline --to '2026-12-18 14:03'
+  skep restore cluster --to '10 minutes ago'
+  skep restore undo
+  skep restore discard-previous
+  skep restore instances --process order --state cancelled --ended-since 2h
+
+Without a subcommand, it runs 'offline'. All other subcommands need a running cluster.";
 
 /// A longer nonce would not be more useful.
 const NONCE_BYTES_MAX: usize = 255;
@@ -29,7 +37,7 @@ restore changes nothing and exits with code 0.";
 
 /// The operations of `skep restore`.
 #[derive(Debug, Subcommand)]
-pub enum RestoreCommand {
+pub enum Verb {
     /// Restore an empty data directory while its broker is stopped (the default).
     #[command(after_help = OFFLINE_HELP)]
     Offline(OfflineArguments),
@@ -65,36 +73,7 @@ pub enum RestoreCommand {
         cluster: ClusterArguments,
     },
     /// Restore ended process instances into the running cluster.
-    #[command(mut_arg("instances", positional_keys))]
-    Instances {
-        /// Read this timeline, by default at its end; 'skep backup timeline' lists them
-        #[arg(long, value_name = "N")]
-        timeline: Option<u32>,
-        /// Print what would be done, without changing anything
-        #[arg(long)]
-        dry_run: bool,
-        #[command(flatten)]
-        config: ConfigArguments,
-        #[command(flatten)]
-        single: InstancesToRestore,
-    },
-}
-
-/// The subcommand takes the values of `--instances` without the flag.
-fn positional_keys(flag: Arg) -> Arg {
-    flag.long(None)
-        .num_args(1..)
-        .conflicts_with(Resettable::<clap::Id>::Reset)
-        .help("Keys of the instances; without keys, the options select them")
-}
-
-/// The other flags of `skep restore` keep working, and the subcommands' help describes them.
-fn hide_unless_offline(flag: Arg) -> Arg {
-    let offline = OfflineArguments::augment_args(clap::Command::new("offline"));
-    let is_offline = offline
-        .get_arguments()
-        .any(|own| own.get_id() == flag.get_id());
-    flag.hide(!is_offline)
+    Instances(InstancesArguments),
 }
 
 /// The restore point.
@@ -153,191 +132,25 @@ pub struct OfflineArguments {
     pub dry_run: bool,
     #[command(flatten)]
     pub config: ConfigArguments,
+    #[command(flatten)]
+    pub output: Output,
 }
 
 /// Options of the operations on the whole running cluster.
 #[derive(Debug, Args)]
 pub struct ClusterArguments {
-    /// Management API of a broker or gateway
-    #[arg(long, value_name = "URL", default_value = MANAGEMENT, env = "SKEP_MANAGEMENT")]
-    pub management: String,
     /// Check everything and print what would be done, but change nothing
     #[arg(long)]
     pub dry_run: bool,
     #[command(flatten)]
     pub consent: ConsentArguments,
     #[command(flatten)]
-    pub tls: TlsArguments,
-}
-
-/// `skep restore`. Options before a subcommand are refused, since they would be ignored.
-#[derive(Debug, Args)]
-#[command(args_conflicts_with_subcommands = true, mut_args(hide_unless_offline))]
-pub struct RestoreArguments {
-    #[command(subcommand)]
-    command: Option<RestoreCommand>,
-    #[command(flatten)]
-    pub offline: OfflineArguments,
-    /// Same as 'skep restore cluster'
-    #[arg(long)]
-    cluster: bool,
-    /// As for 'skep restore cluster' and 'skep restore undo'
-    #[arg(long, conflicts_with_all = ["instances", "discard_previous"])]
-    restore_identity: bool,
-    /// Same as 'skep restore undo'
-    #[arg(long, value_name = "RESTORE", num_args = 0..=1, default_missing_value = "latest",
-          conflicts_with_all = ["cluster", "timeline"])]
-    undo: Option<String>,
-    /// Same as 'skep restore discard-previous'; also spelled --let-go
-    #[arg(long, alias = "let-go", value_name = "RESTORE", num_args = 0..=1,
-          default_missing_value = "all", conflicts_with_all = ["cluster", "undo", "timeline"])]
-    discard_previous: Option<String>,
-    /// Management API of a broker or gateway
-    #[arg(long, value_name = "URL", default_value = MANAGEMENT, env = "SKEP_MANAGEMENT")]
-    management: String,
-    #[command(flatten)]
-    single: InstancesToRestore,
-}
-
-impl RestoreArguments {
-    /// The operation that the subcommand or the flags select.
-    pub fn into_command(self) -> Result<RestoreCommand, Failure> {
-        if let Some(command) = self.command {
-            return Ok(command);
-        }
-        let (offline, single) = (self.offline, self.single);
-        let (dry_run, restore_identity) = (offline.dry_run, self.restore_identity);
-        let is_whole = self.cluster || self.undo.is_some() || self.discard_previous.is_some();
-        if offline.drill && (is_whole || single.are_wanted()?) {
-            let text = "--drill applies only to 'skep restore offline'. To restore within a running drill, give its address without --drill";
-            return Err(Failure::new(Code::Usage, text));
-        }
-        if offline.defer_history && (is_whole || single.are_wanted()?) {
-            let text = "--defer-history applies only to 'skep restore offline'. An in-place restore does that by itself";
-            return Err(Failure::new(Code::Usage, text));
-        }
-        if offline.configured_layout && (is_whole || single.are_wanted()?) {
-            let text = "--configured-layout applies only to 'skep restore offline'. A running cluster keeps its layout";
-            return Err(Failure::new(Code::Usage, text));
-        }
-        if single.are_wanted()? {
-            if is_whole {
-                let text =
-                    "--instances cannot be combined with --cluster, --undo or --discard-previous";
-                return Err(Failure::new(Code::Usage, text));
-            }
-            return Ok(RestoreCommand::Instances {
-                timeline: offline.point.timeline,
-                dry_run,
-                config: offline.config,
-                single,
-            });
-        }
-        if is_whole && single.json {
-            crate::output::print_only_results();
-        }
-        // An option can belong to only one group of a command.
-        let cluster = ClusterArguments {
-            management: self.management,
-            dry_run,
-            consent: single.consent,
-            tls: single.rest.connection.tls,
-        };
-        Ok(match (self.undo, self.discard_previous) {
-            (Some(restore), _) => RestoreCommand::Undo {
-                restore,
-                restore_identity,
-                cluster,
-            },
-            (_, Some(restore)) => RestoreCommand::DiscardPrevious { restore, cluster },
-            _ if self.cluster => RestoreCommand::Cluster {
-                point: offline.point,
-                restore_identity,
-                cluster,
-            },
-            _ => RestoreCommand::Offline(offline),
-        })
-    }
+    pub output: Output,
 }
 
 fn nonce(text: &str) -> Result<String, String> {
     match text.len() <= NONCE_BYTES_MAX {
         true => Ok(text.to_owned()),
         false => Err(format!("it has more than {NONCE_BYTES_MAX} bytes")),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use clap::Parser;
-
-    use crate::cli::{Cli, Command};
-
-    fn parse(line: &str) -> Option<String> {
-        let words = ["skep", "restore"]
-            .into_iter()
-            .chain(line.split_whitespace());
-        match Cli::try_parse_from(words).ok()?.command {
-            Command::Restore(arguments) => Some(format!("{:?}", arguments.into_command().ok()?)),
-            _ => None,
-        }
-    }
-
-    #[test]
-    fn flags_and_subcommands_mean_the_same() {
-        for (flags, subcommand, options) in [
-            ("", "offline", "--to now --timeline 2 --nonce x --dry-run"),
-            ("--cluster", "cluster", "--backupId=7 --yes --tls-ca a"),
-            ("--cluster", "cluster", "--restore-identity"),
-            ("--instances 7", "instances 7", "--timeline 2"),
-            (
-                "--undo",
-                "undo",
-                "--dry-run --management http://localhost:1",
-            ),
-            ("--undo", "undo", "20260101T000000Z"),
-            ("--let-go", "discard-previous", "--yes"),
-            ("--discard-previous", "discard-previous", "20260101T000000Z"),
-            (
-                "--instances",
-                "instances",
-                "2251799813685249,2251799813685250 --dry-run",
-            ),
-        ] {
-            let expected = parse(&format!("{flags} {options}"));
-            assert!(expected.is_some(), "{flags} {options}");
-            assert_eq!(parse(&format!("{subcommand} {options}")), expected);
-        }
-        assert!(parse("instances --process order").is_some());
-    }
-
-    #[test]
-    fn help_lists_options_with_their_subcommand() {
-        let help = |line: &str| {
-            Cli::try_parse_from(line.split(' '))
-                .unwrap_err()
-                .to_string()
-        };
-        let general = help("skep restore --help");
-        assert!(general.contains("--nonce") && !general.contains("--again"));
-        let instances = help("skep restore instances --help");
-        assert!(instances.contains("--again") && instances.contains("--tls-ca"));
-    }
-
-    #[test]
-    fn options_that_would_be_ignored_are_refused() {
-        for line in [
-            "--dry-run cluster",
-            "undo --to now",
-            "--cluster --drill",
-            "--undo --timeline 2",
-            "cluster --backupId=1 --timeline 2",
-            "--cluster --instances 2251799813685249",
-            "--cluster --process order",
-            "--cluster --tenant north",
-            "cluster --tenant north",
-        ] {
-            assert_eq!(parse(line), None, "{line}");
-        }
     }
 }

@@ -3,13 +3,13 @@
 use std::env;
 use std::time::{Duration, UNIX_EPOCH};
 
-use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;
-use jiff::{SignedDuration, Span, Timestamp, ZonedDateTime};
+use jiff::{SignedDuration, Timestamp, ZonedDateTime};
 use skep_recovery::restore::WantedPoint;
 
-use crate::backup::{BackupReference, backup_reference};
+use crate::backup::reference::{BackupReference, backup_reference};
 use crate::failure::{Code, Failure};
+use crate::time::{Point, Unsigned, point};
 
 /// How much a time may lie in the future: the clocks of the cluster may be ahead of this machine's.
 const AHEAD_MAX: SignedDuration = SignedDuration::from_mins(10);
@@ -95,15 +95,7 @@ fn read_time(text: &str, now: &ZonedDateTime) -> Result<RestoreChoice, String> {
     if text.eq_ignore_ascii_case("now") {
         return Ok(RestoreChoice::Newest);
     }
-    let (time, is_local) = match (text.parse::<Timestamp>(), text.parse::<Span>()) {
-        (Ok(time), _) => (time, false),
-        (_, Ok(span)) if span.is_negative() => {
-            let time = now.checked_add(span);
-            (time.map_err(|error| error.to_string())?.timestamp(), false)
-        }
-        (_, Ok(_)) => return Err(format!("did you mean '{text} ago'?")),
-        _ => (read_local(text, now)?, true),
-    };
+    let Point { time, is_local } = point(text, now, Unsigned::Ambiguous)?;
     if time.duration_since(now.timestamp()) > AHEAD_MAX {
         let shown = show_time(time, now.time_zone());
         return Err(format!(
@@ -111,25 +103,6 @@ fn read_time(text: &str, now: &ZonedDateTime) -> Result<RestoreChoice, String> {
         ));
     }
     Ok(RestoreChoice::At { time, is_local })
-}
-
-/// Reads a time without a zone, by the clock on this machine's wall.
-fn read_local(text: &str, now: &ZonedDateTime) -> Result<Timestamp, String> {
-    let of_today = |time: Time| now.date().to_datetime(time);
-    let read = text.parse::<DateTime>();
-    let read = read.or_else(|_| text.parse::<Time>().map(of_today));
-    let read = read.map_err(|_| {
-        "expected a time such as 2026-12-18T14:03:07+01:00, '2026-12-18 14:03', 2026-12-18, 14:03, \
-         '10 minutes ago' or now"
-            .to_owned()
-    })?;
-    let zone = now.time_zone();
-    let time = zone.to_ambiguous_timestamp(read).unambiguous();
-    time.map_err(|_| {
-        format!(
-            "the clocks were changed then, so {read} does not exist or comes twice. Add the offset, such as {read}+01:00"
-        )
-    })
 }
 
 /// The time as people and `--to` read it, to the millisecond.
@@ -167,6 +140,7 @@ mod tests {
             ("2026-12-18", "2026-12-17T23:00:00Z", true),
             ("2026-07-01 12:00", "2026-07-01T10:00:00Z", true),
             ("14:03", "2026-12-18T13:03:00Z", true),
+            ("14:03:07", "2026-12-18T13:03:07Z", true),
             ("-10m", "2026-12-18T13:20:00Z", false),
             ("10 minutes ago", "2026-12-18T13:20:00Z", false),
             ("1h 30m ago", "2026-12-18T12:00:00Z", false),

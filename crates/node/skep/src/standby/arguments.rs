@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 
-use crate::cli::{TlsArguments, duration};
-use crate::instances::ConsentArguments;
-use crate::restore::{MANAGEMENT, RestoreChoice, restore_time};
+use crate::consent::Confirmation;
+use crate::restore::choice::{RestoreChoice, restore_time};
+use crate::time::duration;
 
 const PROMOTE_HELP: &str = "\
 Examples:
-  skep standby promote --management standby-0:9600 --dry-run
-  skep standby promote --management standby-0:9600 --to '10 minutes ago'
+  skep standby promote --address standby-0:9600 --dry-run
+  skep standby promote --address standby-0:9600 --to '10 minutes ago'
 
 Work that the primary has not archived is left out. If the primary still runs, prefer 'switchover'.
 The exit code is 0 once the site accepts commands, 6 if the promotion was refused or has failed,
@@ -19,7 +19,7 @@ and 9 if its outcome is unknown.";
 
 const SWITCHOVER_HELP: &str = "\
 Example:
-  skep standby switchover --management standby-0:9600
+  skep standby switchover --address standby-0:9600
 
 Give the address of the standby. The exit code is 0 once it accepts commands, 6 if the switchover
 was refused or aborted, and 9 if its outcome is unknown.";
@@ -32,12 +32,7 @@ An old primary rejoins automatically after it has archived and exported its last
 #[derive(Debug, Args)]
 pub struct StandbyArguments {
     #[command(subcommand)]
-    pub command: StandbyCommand,
-    /// Management API of a broker
-    #[arg(long, global = true, value_name = "URL", default_value = MANAGEMENT, env = "SKEP_MANAGEMENT")]
-    pub management: String,
-    #[command(flatten)]
-    pub tls: TlsArguments,
+    pub command: Option<StandbyCommand>,
     /// Print JSON for programs
     #[arg(long, global = true)]
     pub json: bool,
@@ -91,16 +86,6 @@ pub enum StandbyCommand {
         #[arg(long, value_name = "N")]
         timeline: Option<u32>,
     },
-}
-
-/// Whether a checked role change is executed.
-#[derive(Debug, Args)]
-pub struct Confirmation {
-    /// Run the checks and show the plan, but change nothing
-    #[arg(long)]
-    pub dry_run: bool,
-    #[command(flatten)]
-    pub consent: ConsentArguments,
 }
 
 /// Resolves a relative time once, so that the promotion uses the time that was confirmed.

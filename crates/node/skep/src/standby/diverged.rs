@@ -7,9 +7,9 @@ use skep_protocol::Tenant;
 use tokio::time::sleep;
 
 use super::Site;
-use crate::backup::time;
+use crate::backup::timeline::time;
 use crate::failure::Failure;
-use crate::restore_instances::inputs_table;
+use crate::restore::instances::inputs_table;
 use crate::table::{add_tenants, shown, table};
 use crate::text::{counted, line};
 
@@ -32,6 +32,11 @@ pub async fn run(site: &Site, timeline: Option<u32>) -> Result<(), Failure> {
                 all.notes.push(note);
             }
         }
+    }
+    if site.json && (!all.is_complete || all.changes_omitted > 0) {
+        eprintln!(
+            "warning: the output is incomplete: see its isComplete, changesOmitted and notes"
+        );
     }
     site.print(&all, &text(&all))
 }

@@ -16,14 +16,15 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use skep_admin::standby::{ChangeOutcome, ChangeReport, SiteRole, StandbyStatus};
 
+pub use arguments::StandbyArguments;
 use arguments::StandbyCommand;
-pub use arguments::{Confirmation, StandbyArguments};
 use wait::Goal;
 
+use crate::addressing::Target;
+use crate::consent::{self, Confirmation};
 use crate::failure::{Code, Failure};
-use crate::http::Management;
-use crate::instances::is_consented;
 use crate::interrupt::Interrupts;
+use crate::management::Management;
 use crate::{output, table, text};
 
 /// The management route of the status; the others are below it.
@@ -33,13 +34,12 @@ const STANDBY: &str = "/actuator/standby";
 const EXPORTERS: &str = "Exporters are enabled and disabled separately on each site; if you use any, check 'skep exporters list' afterwards.";
 
 /// Runs a subcommand.
-pub async fn run(arguments: StandbyArguments) -> Result<(), Failure> {
+pub async fn run(target: &Target, arguments: StandbyArguments) -> Result<(), Failure> {
     let site = Site {
-        api: Management::with_hint(&arguments.management, &arguments.tls, "--management")?,
-        address: arguments.management,
+        api: Management::connect(target).await?,
         json: arguments.json,
     };
-    match arguments.command {
+    match arguments.command.unwrap_or(StandbyCommand::Status) {
         StandbyCommand::Status => {
             let status = site.status().await?;
             site.print(&status, &report::status(&status))
@@ -75,7 +75,7 @@ pub async fn run(arguments: StandbyArguments) -> Result<(), Failure> {
                 return site.print(&status, &text);
             }
             let question = "Work that is not archived or exported will remain only in the data that is set aside. Rejoin?";
-            if force && !is_consented(&confirmation.consent, question)? {
+            if force && !consent::given(&confirmation.consent, question)? {
                 return site.print(&ChangeReport::default(), "Nothing was changed.\n");
             }
             let body = json!({"force": force});
@@ -101,7 +101,6 @@ pub async fn inactive_lines(api: &Management) -> Option<Vec<String>> {
 /// A site, behind the management API of one of its nodes.
 struct Site {
     api: Management,
-    address: String,
     json: bool,
 }
 
@@ -184,8 +183,8 @@ impl Site {
             true => eprint!("{text}"),
             false => self.print(&plan, &text)?,
         }
-        let question = format!("Make the site at {} the primary?", self.address);
-        if !is_consented(&confirmation.consent, &question)? {
+        let question = format!("Make the site at {} the primary?", self.api.address());
+        if !consent::given(&confirmation.consent, &question)? {
             return self.print(&plan, "Nothing was changed.\n");
         }
         self.change(path, &body, SiteRole::Primary, &plan).await
@@ -245,7 +244,7 @@ impl Site {
         let text = format!(
             "the outcome is unknown: {}. The role change was not cancelled. 'skep standby status --management {}' shows the role; repeating this command is safe",
             reason.trim_end_matches('.'),
-            self.address
+            self.api.address()
         );
         Err(Failure::new(Code::TimedOut, text))
     }

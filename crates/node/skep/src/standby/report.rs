@@ -4,7 +4,8 @@ use skep_admin::standby::{
     ChangeReport, Fencing, Following, SiteRole, StandbyStatus, Verification,
 };
 
-use crate::backup::{rough_ms, time};
+use crate::backup::schedule::rough_ms;
+use crate::backup::timeline::time;
 use crate::table::table;
 use crate::text::line;
 

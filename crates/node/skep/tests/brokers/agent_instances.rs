@@ -245,7 +245,7 @@ fn agent_continues_after_migration_and_restore() {
         &json!({"commitStatus": "DISCARDED"}),
         1,
     );
-    place.skep(&["restore", "--instances", key, "--yes"]);
+    place.skep(&["restore", "instances", key, "--yes"]);
 
     // The worker still has the former key.
     let job = api.activate();

@@ -39,12 +39,12 @@ fn without_numbers(text: &str) -> String {
     text.trim_end().chars().filter(is_kept).collect()
 }
 
-/// Waits until `skep instance` shows an instance as a page does.
+/// Waits until `skep instances show` shows an instance as a page does.
 #[track_caller]
 fn await_shown(place: &Place, key: &str, expected: &str) -> String {
     let end = Instant::now() + TIMEOUT;
     loop {
-        let shown = place.skep(&["instance", key]);
+        let shown = place.skep(&["instances", "show", key]);
         if without_numbers(&shown) == expected {
             return shown;
         }

@@ -89,7 +89,7 @@ fn work_after_another_partition_has_stopped_is_reported() {
 fn in_place_restore_archives_the_work_that_it_replaces() {
     let (cluster, mut brokers) = started(1, "1h");
     let load = load_on_all(&cluster);
-    cluster.places[0].skep(&["restore", "--cluster", "--to", "now", "--yes"]);
+    cluster.places[0].skep(&["restore", "cluster", "--to", "now", "--yes"]);
     load.end();
     brokers
         .iter_mut()

@@ -205,8 +205,11 @@ fn second_dev_needs_one_option_for_its_ports() {
     let [rest, gateway, management] =
         [0, 1, 2].map(|offset| format!("127.0.0.1:{}", port + offset));
     place.skep(&["processes", "--rest", &rest]);
-    let (code, text) = place.fails(&["status", "--gateway", &gateway]);
-    assert!(code == 2 && text.contains("different clusters"), "{text}");
+    assert!(
+        place
+            .skep(&["status", "--gateway", &gateway])
+            .contains(&gateway)
+    );
     place.skep(&["status", "--address", &gateway]);
     place.insist(&["backup", "wait", "0-base1", "--management", &management]);
 }

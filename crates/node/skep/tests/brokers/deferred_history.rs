@@ -91,8 +91,8 @@ fn work_and_backups_continue_while_the_history_is_absent() {
         503
     );
     let (_, listed) = place.fails(&[
-        "delete",
         "instances",
+        "delete",
         "order=absent",
         "--yes",
         "--rest",

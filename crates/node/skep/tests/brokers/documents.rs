@@ -91,7 +91,7 @@ fn directory_is_imported_again_after_a_restore() {
     broker.await_line("the document directory is imported");
     assert_eq!(call(port, "GET", "draft").0, 404);
 
-    place.skep(&["restore", "--cluster", "--backupId=1", "--yes"]);
+    place.skep(&["restore", "cluster", "--backupId=1", "--yes"]);
     broker.await_line("the document directory is imported");
     await_ready(&place);
     std::fs::remove_dir_all(directory).unwrap();

@@ -367,14 +367,18 @@ fn instances_of_one_tenant_are_found_and_restored() {
                 .contains("south")
         );
     }
-    for command in ["instance KEY", "variables KEY", "set KEY a=1"] {
+    for command in [
+        "instances show KEY",
+        "variables KEY",
+        "variables set KEY a=1",
+    ] {
         let of = |key| format!("{} --tenant north", command.replace("KEY", key));
         root.gets(0, &of(&north), "");
         root.gets(NOT_FOUND, &of(&south), "north");
     }
     root.gets(
         NOT_FOUND,
-        &format!("cancel {south} --tenant north"),
+        &format!("instances cancel {south} --tenant north"),
         "not found",
     );
     root.does(&[
@@ -388,8 +392,8 @@ fn instances_of_one_tenant_are_found_and_restored() {
         rehearsal["runningInstances"],
         json!({"north/order": 1, "south/order": 1})
     );
-    root.gets(0, "cancel order --tenant north", &north);
-    root.gets(0, "cancel order", &south);
+    root.gets(0, "instances cancel order --tenant north", &north);
+    root.gets(0, "instances cancel order", &south);
     find_and_restore(root, ann, &south);
 
     let route = "/v2/process-instance-restorations";

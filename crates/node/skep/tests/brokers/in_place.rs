@@ -60,7 +60,7 @@ fn cluster_goes_back_under_load_and_forth_again() {
     let load = Load::begin(&[&places[0], &places[1]], 2);
     load.await_more(50);
     let mut since = Created::default();
-    let back = ["--cluster", "--backupId=1"];
+    let back = ["cluster", "--backupId=1"];
     let said = go(&cluster, &mut brokers, &back, || since = load.end());
     assert!(said.contains("was restored to backup 1"), "{said}");
     // Whatever was done since the backup is undone.
@@ -83,7 +83,7 @@ fn cluster_goes_back_under_load_and_forth_again() {
     assert!(status.contains("Kept from before the restore"), "{status}");
     let kept = places[0].data().join("before-restore");
     assert_eq!(std::fs::read_dir(&kept).unwrap().count(), 1);
-    places[1].skep(&["restore", "--let-go", "--yes"]);
+    places[1].skep(&["restore", "discard-previous", "--yes"]);
     assert_eq!(std::fs::read_dir(&kept).unwrap().count(), 0);
     assert_eq!(std::fs::read_to_string(document).unwrap(), "of a user");
 }

@@ -68,7 +68,7 @@ fn keys_stay_above_after_growth_purge_and_restores() {
     place.skep(&["restore", "--backupId=1"]);
     let _broker = place.start();
     let highest = create_above(&place, 2, highest);
-    place.skep(&["restore", "--cluster", "--backupId=1", "--yes"]);
+    place.skep(&["restore", "cluster", "--backupId=1", "--yes"]);
     create_above(&place, 2, highest);
 }
 

@@ -235,6 +235,11 @@ fn folder_of_skep_dev_is_not_used_for_another_cluster() {
     let other = Place::new(1);
     let broker = other.start();
     other.take_backup(1);
+    here.unset("ZEEBE_ADDRESS");
+    here.set(
+        "CAMUNDA_REST_ADDRESS",
+        other.variable("CAMUNDA_REST_ADDRESS"),
+    );
     here.set("SKEP_MANAGEMENT", other.variable("SKEP_MANAGEMENT"));
     for command in [
         "verify 1",

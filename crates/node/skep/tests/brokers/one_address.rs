@@ -81,6 +81,7 @@ fn what_is_configured_here_is_not_taken_for_the_selected_cluster() {
     let ((mut first, _first), (second, _second)) = (cluster(), cluster());
     first.take_backup(1);
     second.take_backup(1);
+    let rest = first.variable("CAMUNDA_REST_ADDRESS");
     let address = format!("--address={}", second.variable("ZEEBE_ADDRESS"));
     let (code, said) = first.fails(&["backup", "delete", "1", "--store", &address]);
     assert!(code == 2 && said.contains("has other backups"), "{said}");
@@ -89,17 +90,29 @@ fn what_is_configured_here_is_not_taken_for_the_selected_cluster() {
     let management = format!("--management={}", second.variable("SKEP_MANAGEMENT"));
     let (code, said) = first.fails(&["backup", "delete", "1", "--store", &management]);
     assert!(code == 2 && said.contains("has other backups"), "{said}");
-    let listed = first.run(&["backup", "list", "--store", &management]);
-    assert!(listed.status.success() && text_of(&listed).contains("warning: "));
+    let (code, said) = first.fails(&["backup", "list", "--store", &management]);
+    assert!(code == 2 && said.contains("has other backups"), "{said}");
+    let (code, said) = first.fails(&["backup", "clean", "--management=127.0.0.1:1"]);
+    assert!(code == 2 && said.contains("cannot confirm"), "{said}");
+    let (code, said) = first.fails(&["backup", "list", &address, &format!("--rest={rest}")]);
+    assert!(code == 2 && said.contains("different clusters"), "{said}");
     second.skep(&["backup", "verify", "1", &address]);
     let (code, said) = first.fails(&["restore", "--backupId=1", &address]);
     assert!(code == 2 && said.contains("restore cluster"), "{said}");
     assert_eq!(result(&first, "backup show 1")["state"], "COMPLETED");
-    let tried = result(&first, "restore --cluster --backupId=1 --dry-run");
+    let tried = result(&first, "restore cluster --backupId=1 --dry-run");
     assert_eq!(tried["dryRun"], true);
 
     let cancel = ["instances", "cancel", "order", "--dry-run"];
     assert!(!text_of(&first.run(&cancel)).contains("different clusters"));
+    // It may be another cluster, which is down.
+    first.set("ZEEBE_ADDRESS", "127.0.0.1:1");
+    let (code, said) = first.fails(&cancel);
+    assert!(
+        code == 4 && said.contains("does not tell its cluster"),
+        "{said}"
+    );
+    first.skep(&["instances"]);
     first.set("ZEEBE_ADDRESS", second.variable("ZEEBE_ADDRESS"));
     for line in [&cancel[..], &["status"], &["restore", "undo", "--dry-run"]] {
         assert!(text_of(&first.run(line)).contains("different clusters"));
@@ -181,8 +194,6 @@ fn dry_runs_change_nothing_and_results_are_json() {
     assert!(place.skep(&["instances", "show", key]).contains(key));
     assert!(result(&place, "messages publish paid")["messageKey"].is_string());
     assert_eq!(result(&place, "backup delete 1")["deleted"], true);
-    let said = place.skep(&["instances", "lsit"]);
-    assert!(said.contains("the filter 'lsit'"), "{said}");
 }
 
 #[test]
@@ -219,16 +230,16 @@ fn dev_is_quiet_and_stops_if_its_rest_port_is_taken() {
 fn file_of_another_broker_does_not_lead_to_the_default_cluster() {
     let mut place = Place::without_store(1);
     place.variables.clear();
-    let port = free_port();
+    let (port, other) = (free_port(), free_port());
     std::fs::write(
         place.directory.path().join("b.yaml"),
-        format!("management.server.port: {port}"),
+        format!("management.server.port: {port}\nserver.port: {other}"),
     )
     .unwrap();
     for command in [
         "backup delete 1",
-        "restore --cluster --backupId=1",
         "backup delete 2",
+        "instances cancel order",
         "restore cluster --backupId=2",
     ] {
         let mut line = format!("{command} --dry-run");
@@ -236,6 +247,11 @@ fn file_of_another_broker_does_not_lead_to_the_default_cluster() {
             true => line.push_str(" --config=b.yaml"),
             false => place.set("SKEP_CONFIG", "b.yaml"),
         }
+        let port = if command.starts_with("instances") {
+            other
+        } else {
+            port
+        };
         let (code, said) = place.fails(&Vec::from_iter(line.split(' ')));
         assert!(
             code == 4 && said.contains(&format!("Add --address HOST:{port}")),

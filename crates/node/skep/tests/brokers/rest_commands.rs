@@ -4,6 +4,7 @@
 
 mod development;
 mod lifecycle;
+mod lists;
 mod loans;
 mod selections;
 mod waits;
@@ -97,7 +98,7 @@ fn instances_are_found_by_process_variable_and_state() {
         "a number and a text look the same when typed"
     );
 
-    site.skep(&["cancel", &other]);
+    site.skep(&["instances", "cancel", &other]);
     let ended = site.json(&[
         "instances",
         "payment",
@@ -114,8 +115,8 @@ fn instances_are_found_by_process_variable_and_state() {
     assert!(table.starts_with("INSTANCE "), "{table}");
     assert!(table.ends_with("\n2 of 3; --limit shows more\n"), "{table}");
     assert_eq!(
-        site.skep(&["instances", "nothing"]),
-        "There are no such instances.\nnote: nothing matches the filter 'nothing'\n"
+        site.skep(&["instances", "list", "nothing"]),
+        "There are no such instances.\n"
     );
 }
 
@@ -123,7 +124,7 @@ fn instances_are_found_by_process_variable_and_state() {
 fn instance_is_a_tree_with_what_its_elements_wait_for() {
     let site = Site::new();
     let payment = site.start("payment", json!({"order": "17\u{1b}[2J"}));
-    let tree = site.skep(&["instance", &payment]);
+    let tree = site.skep(&["instances", "show", &payment]);
     let waits = "\n    waits for the message paid with the key 17\\u{1b}[2J\n";
     assert!(
         tree.starts_with(&format!("payment {payment} version 1: ACTIVE since ")),
@@ -137,7 +138,7 @@ fn instance_is_a_tree_with_what_its_elements_wait_for() {
     let [work] = &site.stuck("oven", &["too hot"])[..] else {
         unreachable!()
     };
-    let tree = site.skep(&["instance", work]);
+    let tree = site.skep(&["instances", "show", work]);
     assert!(
         tree.contains("\n  old-work 'Work' (service task, "),
         "{tree}"
@@ -146,13 +147,13 @@ fn instance_is_a_tree_with_what_its_elements_wait_for() {
         tree.contains("\n    incident JOB_NO_RETRIES: too hot\n"),
         "{tree}"
     );
-    site.skep(&["cancel", work]);
-    let ended = site.skep(&["instance", work]);
+    site.skep(&["instances", "cancel", work]);
+    let ended = site.skep(&["instances", "show", work]);
     assert!(
         ended.contains(": TERMINATED since ") && ended.contains("\n  begin ("),
         "{ended}"
     );
-    let (code, text) = site.place.fails(&["instance", "2251799813685000"]);
+    let (code, text) = site.place.fails(&["instances", "show", "2251799813685000"]);
     assert_eq!(code, 5, "{text}");
 }
 
@@ -176,7 +177,7 @@ fn instance_shows_what_the_process_itself_waits_for() {
     std::fs::write(&model, HEARD).unwrap();
     site.skep(&["deploy", model.to_str().unwrap()]);
     let heard = site.start("heard", json!({}));
-    let tree = site.skep(&["instance", &heard]);
+    let tree = site.skep(&["instances", "show", &heard]);
     assert!(
         tree.contains("\n  waits for a worker of type ear (3 retries left)\n\nhint: "),
         "{tree}"
@@ -239,7 +240,14 @@ fn retry_says_what_failed_again_and_what_continued() {
     assert_eq!(code, 6, "{text}");
     assert!(text.contains("\n1 failed again: "), "{text}");
 
-    let said = site.skep(&["set", &instance, "kind=oven", "paid=true"]);
+    for words in [["kind.name=oven", "a=1"], ["kind=oven", "kind=stove"]] {
+        site.refuses(
+            &[&["variables", "set", &instance], &words[..]].concat(),
+            2,
+            "kind",
+        );
+    }
+    let said = site.skep(&["variables", "set", &instance, "kind=oven", "paid=true"]);
     assert_eq!(said, "Set kind, paid\n");
     let said = site.skep(&retry);
     assert!(said.ends_with("\n1 continued\n"), "{said}");
@@ -256,9 +264,9 @@ fn cancelling_several_instances_needs_consent() {
         site.start("payment", json!({"order": order, "doomed": true}));
     }
     site.start("payment", json!({"order": 3}));
-    let (code, text) = site.place.fails(&["cancel"]);
+    let (code, text) = site.place.fails(&["instances", "cancel"]);
     assert_eq!(code, 2, "{text}");
-    let cancel = ["cancel", "payment", "doomed=true"];
+    let cancel = ["instances", "cancel", "payment", "doomed=true"];
     let (code, text) = site.place.fails(&cancel);
     assert_eq!(code, 2, "{text}");
     assert!(text.contains("Cancel 3 instances?"), "{text}");
@@ -273,7 +281,7 @@ fn a_watched_list_changes_with_the_instances() {
     let instance = site.start("payment", json!({"order": 1}));
     let mut command = site.place.command(SKEP);
     let mut watched = Running::spawn_until(command.args(["instances", "--watch"]), "ACTIVE");
-    site.skep(&["cancel", &instance]);
+    site.skep(&["instances", "cancel", &instance]);
     watched.await_line("TERMINATED");
 }
 

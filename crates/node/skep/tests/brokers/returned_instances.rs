@@ -89,8 +89,8 @@ fn cancelled_orders_come_back_once_and_complete() {
         &json!({"state": "ACTIVE"}),
         CANCELLED + OTHERS + PARCELS,
     );
-    place.skep(&["cancel", "order", "customer=many", "--yes"]);
-    place.skep(&["cancel", "parcel", "--yes"]);
+    place.skep(&["instances", "cancel", "order", "customer=many", "--yes"]);
+    place.skep(&["instances", "cancel", "parcel", "--yes"]);
     let cancelled = json!({"state": "TERMINATED"});
     await_count(port, &cancelled, CANCELLED + PARCELS);
 
@@ -109,10 +109,10 @@ fn cancelled_orders_come_back_once_and_complete() {
     assert!(found.contains("(backup 1)"), "{found}");
     let (code, text) = place.fails(&["restore", "--process", "order"]);
     assert_eq!(code, 2, "{text}");
-    assert!(text.contains("Add --instances"), "{text}");
+    assert!(text.contains("'--process'"), "{text}");
 
     let all = CANCELLED + PARCELS;
-    let back = ["restore", "--instances", "--state", "cancelled"];
+    let back = ["restore", "instances", "--state", "cancelled"];
     let preview = place.skep(&[&back[..], &["--dry-run"]].concat());
     assert!(
         preview.contains(&format!("{all} of {all} instances can come back")),
@@ -240,12 +240,12 @@ fn each_instance_is_restored_from_just_before_its_end() {
     let filter = json!({"filter": {"parentProcessInstanceKey": caller}});
     let called = post(port, "/process-instances/search", &filter);
     let called = called["items"][0]["processInstanceKey"].as_str().unwrap();
-    let text = place.skep(&["restore", "--instances", called, "--yes"]);
+    let text = place.skep(&["restore", "instances", called, "--yes"]);
     assert!(
         text.contains(&caller) && text.contains("1 instance is back"),
         "{text}"
     );
-    let restore = ["restore", "--instances", "--state", "cancelled", "--yes"];
+    let restore = ["restore", "instances", "--state", "cancelled", "--yes"];
     let (code, text) = remotely(&place, &restore);
     assert!(code == Some(6) && text.contains(&successor), "{text}");
     for (element, count) in [("wait", 2), ("pack", 3)] {
@@ -261,10 +261,10 @@ fn each_instance_is_restored_from_just_before_its_end() {
     let (code, text) = place.fails(&restore);
     assert!(code == 6 && text.contains("1 of 6 instances can"), "{text}");
     await_count(port, &json!({"state": "ACTIVE"}), 6);
-    place.skep(&["restore", "--instances", &a, "--yes"]);
-    assert_eq!(place.fails(&["restore", "--instances", "7", "--yes"]).0, 5);
+    place.skep(&["restore", "instances", &a, "--yes"]);
+    assert_eq!(place.fails(&["restore", "instances", "7", "--yes"]).0, 5);
     assert_eq!(
-        place.fails(&["restore", "--instances", &a, "7", "--yes"]).0,
+        place.fails(&["restore", "instances", &a, "7", "--yes"]).0,
         6
     );
 
@@ -300,8 +300,8 @@ fn consumed_messages_are_restored_with_or_without_an_index() {
         finish();
         let keys = keys.join(",");
         // This waits until the ends are archived.
-        place.skep(&["restore", "--instances", &keys, "--dry-run"]);
-        let text = place.skep(&["restore", "--instances", &keys, "--at", "latest", "--yes"]);
+        place.skep(&["restore", "instances", &keys, "--dry-run"]);
+        let text = place.skep(&["restore", "instances", &keys, "--at", "latest", "--yes"]);
         assert!(
             text.contains("4 instances are back") && !text.contains("warning: instance"),
             "{text}"

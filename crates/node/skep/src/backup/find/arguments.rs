@@ -1,12 +1,13 @@
 //! Which instances of the past are wanted.
 
 use clap::Args;
+use jiff::Timestamp;
 use skep_admin::instances::{Filter, InstanceKey, Mode, Selection, Variable};
 
-use crate::backup::BackupReference;
-use crate::cli::CredentialArguments;
-use crate::instances::{Since, State, since};
-use crate::restore::{RestoreChoice, restore_choice};
+use crate::backup::reference::BackupReference;
+use crate::options::{State, tenant};
+use crate::restore::choice::{RestoreChoice, restore_choice};
+use crate::time;
 
 /// Which instances, and at which moment.
 #[derive(Debug, Default, Args)]
@@ -28,9 +29,9 @@ pub struct PastArguments {
     /// Only what is in this state today
     #[arg(long, value_enum)]
     pub state: Option<State>,
-    /// Only what has ended since then: 2h, 3d, 2026-12-24 or 2026-12-24T18:00Z
-    #[arg(long, value_name = "TIME", value_parser = since)]
-    pub ended_since: Option<Since>,
+    /// Only what has ended since then: 2h, 3d, 14:03, 2026-12-24 or 2026-12-24T18:00Z
+    #[arg(long, value_name = "TIME", value_parser = time::past)]
+    pub ended_since: Option<Timestamp>,
 }
 
 impl PastArguments {
@@ -48,7 +49,7 @@ impl PastArguments {
                     .map(|(name, value)| Variable { name, value })
                     .collect(),
                 state: self.state.map(|state| state.name().to_owned()),
-                ended_since: self.ended_since.as_ref().map(|since| since.0.clone()),
+                ended_since: self.ended_since.map(|since| since.to_string()),
             },
             at: self.at.map(|at| match at {
                 RestoreChoice::Backup(BackupReference::Id(id)) => id.to_string(),
@@ -86,21 +87,11 @@ pub struct FindArguments {
     #[arg(long, value_name = "N")]
     pub timeline: Option<u32>,
     /// Only in this tenant
-    #[arg(long, value_name = "ID", value_parser = crate::cli::tenant)]
+    #[arg(long, value_name = "ID", value_parser = tenant)]
     pub tenant: Option<String>,
-    /// Maximum number of rows
-    #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=100_000))]
-    pub limit: u32,
-    /// Address of a gateway's REST API, to say what has become of them
-    #[arg(
-        long,
-        value_name = "URL",
-        default_value = "http://127.0.0.1:8080",
-        env = "CAMUNDA_REST_ADDRESS"
-    )]
-    pub rest: String,
-    #[command(flatten)]
-    pub credentials: CredentialArguments,
+    /// Maximum number of rows [default: 50, or 10000 with --json]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    pub limit: Option<u32>,
 }
 
 fn variable(text: &str) -> Result<(String, String), String> {

@@ -1,6 +1,6 @@
 //! Where a selection runs: in this process if a backup store is configured, otherwise on a broker.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use base64::Engine;
@@ -15,12 +15,12 @@ use skep_query::Entity;
 use skep_recovery::instances::{Cluster, Limits, Plan, Refusal, Restorer, Submission, Submitted};
 use skep_recovery::past::PastError;
 
-use crate::address;
 use crate::backup::same_cluster;
+use crate::backup::source::BackupSource;
 use crate::backup::store::Store;
-use crate::dev;
+use crate::dev_folder;
 use crate::failure::{Code, Failure};
-use crate::instances::{Api, text_of};
+use crate::rest::{Api, text_of};
 
 const ROUTE: &str = "/process-instance-restorations";
 
@@ -30,37 +30,34 @@ pub enum Prepared {
     Remote(Api, String),
 }
 
-/// Whether this machine has the settings of a backup store, or was told that it has. The folder of
-/// `skep dev` counts only if the URLs address its stopped broker: a running one reads its own store.
-pub async fn has_store(file: Option<&Path>, urls: &[&str]) -> Result<bool, Failure> {
-    let config = crate::dev::configuration_here(file)?.read;
-    // The selected cluster reads its own store, which need not be the one that the environment has.
+/// The store, if this process reads it rather than a broker.
+pub async fn local_store(source: &BackupSource<'_>) -> Result<Option<Store>, Failure> {
+    source.target.require_one_cluster().await?;
     let of_environment = std::env::var_os("SKEP_CONFIG").map(PathBuf::from);
-    let is_overridden = address::is_explicit() && file == of_environment.as_deref();
-    if is_overridden {
-        return Ok(false);
+    let is_typed = source.store.is_some() || source.config != of_environment;
+    match is_typed || is_configured(source).await? {
+        true => Store::open(source).await.map(Some),
+        false => Ok(None),
     }
-    let is_selected = address::selection().is_some();
-    match &config.backup.store {
-        Some(store) if file.is_none() && is_selected && !dev::is_own_store(store) => {
-            return Ok(false);
-        }
-        Some(store) if file.is_some() || !dev::is_own_store(store) => return Ok(true),
-        None if dev::backups_here().is_none() => return Ok(file.is_some()),
-        _ => {}
-    }
-    for url in urls {
-        if !same_cluster::is_stopped_at(url, &config).await {
-            return Ok(false);
-        }
-    }
-    Ok(true)
 }
 
-/// Finds the selected instances.
+/// Whether this machine has the settings of the target's store. Any other cluster reads its own
+/// store, and so does a running `skep dev`.
+async fn is_configured(source: &BackupSource<'_>) -> Result<bool, Failure> {
+    let (target, file) = (source.target, source.config.as_deref());
+    let config = dev_folder::configuration_here(file)?.read;
+    Ok(match &config.backup.store {
+        _ if target.is_named() && !target.is_broker_of(&config) => false,
+        Some(store) if file.is_some() || !dev_folder::is_own_store(store) => true,
+        None if dev_folder::backups_here().is_none() => file.is_some(),
+        _ => same_cluster::is_stopped_dev(target, &config).await,
+    })
+}
+
+/// Finds the selected instances. With a store, it can do that without the REST API.
 pub async fn prepare(
     store: Option<Store>,
-    api: Api,
+    api: Result<Api, Failure>,
     selection: Selection,
 ) -> Result<(Report, Prepared), Failure> {
     // It is visible only in a terminal, and cleared when it is dropped.
@@ -73,6 +70,7 @@ pub async fn prepare(
             );
             Failure::new(Code::Usage, text)
         };
+        let api = api?;
         let answer = api.command(Method::POST, ROUTE, &selection).await;
         let answer = answer.map_err(|failure| unavailable(failure.to_string()))?;
         let answer = answer.map_err(|refusal| match refusal.status.as_u16() {
@@ -82,10 +80,14 @@ pub async fn prepare(
         let (report, id) = follow(&api, &answer).await?;
         return Ok((report, Prepared::Remote(api, id)));
     };
+    let api = match api {
+        Err(failure) if failure.code() != Code::Unreachable => return Err(failure),
+        api => api,
+    };
     let (blobs, config) = store.parts();
     let restorer = Restorer {
         store: Arc::clone(blobs),
-        cluster: Arc::new(api),
+        cluster: Arc::new(Gateway(api)),
         config: Arc::new(config.clone()),
         limits: Limits::STANDALONE,
         // Whoever has the settings of the store can read all of it.
@@ -140,9 +142,18 @@ impl From<PastError> for Failure {
     }
 }
 
-async fn post(api: &Api, path: &str, body: &Value) -> Result<Result<Value, Refusal>, PastError> {
+/// The REST API, or why it was not found.
+struct Gateway(Result<Api, Failure>);
+
+async fn post(
+    gateway: &Gateway,
+    path: &str,
+    body: &Value,
+) -> Result<Result<Value, Refusal>, PastError> {
+    let unreachable = |failure: &Failure| PastError::Unreachable(failure.to_string());
+    let api = gateway.0.as_ref().map_err(unreachable)?;
     let answer = api.command(Method::POST, path, body).await;
-    match answer.map_err(|failure| PastError::Unreachable(failure.to_string()))? {
+    match answer.map_err(|failure| unreachable(&failure))? {
         Ok(answer) if answer.is_empty() && body.get("contentVersion").is_some() => {
             Ok(Ok(Value::Null))
         }
@@ -158,7 +169,7 @@ async fn post(api: &Api, path: &str, body: &Value) -> Result<Result<Value, Refus
     }
 }
 
-impl Cluster for Api {
+impl Cluster for Gateway {
     fn search(&self, entity: Entity, query: Value) -> BoxFuture<'_, Result<Value, PastError>> {
         Box::pin(async move {
             Ok(post(self, &format!("/{}/search", entity.schema().name), &query).await??)
@@ -174,7 +185,6 @@ impl Cluster for Api {
             };
             let path = format!("/process-instances/{}/restoration{query}", submission.key);
             let mut body = json!({"content": BASE64_STANDARD.encode(&submission.content)});
-            // Earlier releases do not know the field.
             if !submission.tenant.is_default() {
                 body["tenantId"] = json!(submission.tenant.id());
             }

@@ -8,8 +8,9 @@ use serde_json::json;
 use skep_gateway::proto;
 use tokio::time::{Instant, timeout_at};
 
+use crate::addressing::Target;
 use crate::client::{DeployArguments, hints};
-use crate::instances::Api;
+use crate::rest::Api;
 use crate::text;
 
 const ZEEBE: &str = "http://camunda.org/schema/zeebe/1.0";
@@ -44,6 +45,7 @@ impl fmt::Display for Definition {
 
 /// A warning for each definition that the resources need, and that is not among `defined`.
 pub async fn missing(
+    target: &Target,
     arguments: &DeployArguments,
     resources: &[proto::Resource],
     defined: &[Definition],
@@ -61,11 +63,7 @@ pub async fn missing(
         return Vec::new();
     }
     let deadline = Instant::now() + hints::TIMEOUT;
-    let api = timeout_at(
-        deadline,
-        hints::connect(&arguments.hints, &arguments.gateway),
-    )
-    .await;
+    let api = timeout_at(deadline, hints::connect(target)).await;
     let (api, mut warnings) = (api.ok().flatten(), Vec::new());
     for (definition, place) in needed {
         let found = async { is_deployed(api.as_ref()?, &definition, &arguments.tenant.id).await };

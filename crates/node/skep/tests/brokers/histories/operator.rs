@@ -277,7 +277,7 @@ impl Operator {
 
     fn switch(&mut self, arguments: &[&str], branch: Branch) {
         self.place()
-            .skep(&[&["restore", "--yes"], arguments].concat());
+            .skep(&[&["restore"], arguments, &["--yes"]].concat());
         self.cluster.places.iter().for_each(await_ready);
         self.kept = Some(std::mem::replace(&mut self.present, branch));
     }
@@ -285,12 +285,12 @@ impl Operator {
     fn restore_in_place(&mut self) {
         let (argument, branch) = self.choose_past();
         self.work();
-        self.switch(&["--cluster", &argument], branch);
+        self.switch(&["cluster", &argument], branch);
     }
 
     fn undo(&mut self) {
         match self.kept.take() {
-            Some(branch) => self.switch(&["--undo"], branch),
+            Some(branch) => self.switch(&["undo"], branch),
             None => self.restore_in_place(),
         }
     }

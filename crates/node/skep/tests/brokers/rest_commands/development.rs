@@ -217,7 +217,7 @@ fn expressions_and_decisions_are_evaluated() {
     site.has(&["feel", "=nothing"], &["warning", "null"]);
     assert_eq!(site.place.fails(&["feel", "1 +"]).0, 6);
     let key = site.start("work", json!({"kind": "k", "amount": 20, "iban": "DE02"}));
-    site.skep(&["cancel", &key]);
+    site.skep(&["instances", "cancel", &key]);
     let sum = [
         "feel",
         "amount + fee",
@@ -236,11 +236,12 @@ fn expressions_and_decisions_are_evaluated() {
     site.skep(&["init"]);
     site.skep(&["deploy", "models"]);
     let decided = site.place.insist(&[
+        "decisions",
         "evaluate",
         "expense-policy",
         "--variables",
         r#"{"amount": 5}"#,
     ]);
     assert_eq!(decided, "false\n");
-    assert_eq!(site.place.fails(&["evaluate", "unknown"]).0, 5);
+    assert_eq!(site.place.fails(&["decisions", "evaluate", "unknown"]).0, 5);
 }

@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use super::{Site, key_of};
+use crate::sinks::eventually;
 
 /// Deploys a version of `hive`, which waits at a signal event with this id.
 fn deploy(site: &Site, event: &str) {
@@ -17,13 +18,13 @@ fn deploy(site: &Site, event: &str) {
 fn only_selected_instances_are_suspended_and_resumed() {
     let site = Site::new();
     let keys = [1, 1, 2].map(|order| site.start("payment", json!({"order": order})));
-    assert_eq!(site.place.fails(&["suspend", "order=1"]).0, 2);
+    assert_eq!(site.place.fails(&["instances", "suspend", "order=1"]).0, 2);
     assert_eq!(
-        site.skep(&["suspend", "order=1", "--yes"]),
+        site.skep(&["instances", "suspend", "order=1", "--yes"]),
         "Suspended 2 instances\n"
     );
     assert_eq!(site.json(&["instances", "suspended"]).len(), 2);
-    site.skep(&["resume", &keys[0]]);
+    site.skep(&["instances", "resume", &keys[0]]);
     assert_eq!(key_of(&site.json(&["instances", "suspended"])[0]), keys[1]);
 }
 
@@ -34,7 +35,14 @@ fn instances_are_migrated_signalled_and_deleted() {
     let key = site.start("hive", json!({"bees": 1}));
     deploy(&site, "rest");
     let version = || site.json(&["instances", "hive"])[0]["processDefinitionVersion"].clone();
-    let migrate = ["migrate", "hive", "--to-version", "2", "--dry-run"];
+    let migrate = [
+        "instances",
+        "migrate",
+        "hive",
+        "--to-version",
+        "2",
+        "--dry-run",
+    ];
     let (code, text) = site.place.fails(&migrate);
     assert!(code == 6 && text.contains("sleep"), "{text}");
     let map = ["--map", "sleep=rest"];
@@ -43,22 +51,22 @@ fn instances_are_migrated_signalled_and_deleted() {
         tried.starts_with("Would migrate") && version() == 1,
         "{tried}"
     );
-    site.skep(&[&migrate[..4], &map].concat());
+    site.skep(&[&migrate[..5], &map].concat());
     assert_eq!(version(), 2);
 
-    let delete = ["delete", "instances", "hive", "bees=1", "--yes"];
+    let delete = ["instances", "delete", "hive", "bees=1", "--yes"];
     assert!(site.skep(&delete).starts_with("No ended instance"));
     site.skep(&["signal", "spring"]);
     // The signal reaches other partitions after its answer, and only an ended instance is deleted.
-    site.place.insist(&["delete", "instances", &key, "--yes"]);
+    site.place.insist(&["instances", "delete", &key, "--yes"]);
     assert!(site.json(&["instances", "hive"]).is_empty());
 
-    let delete = ["delete", "process", "hive", "--version", "2", "--yes"];
+    let delete = ["processes", "delete", "hive", "--version", "2", "--yes"];
     assert_eq!(site.place.fails(&delete[..5]).0, 2);
     site.skep(&delete);
-    let (code, text) = site
-        .place
-        .fails(&["delete", "process", "hive", "--version", "3", "--yes"]);
+    let (code, text) =
+        site.place
+            .fails(&["processes", "delete", "hive", "--version", "3", "--yes"]);
     assert_eq!(code, 5, "{text}");
 }
 
@@ -67,11 +75,72 @@ fn forms_and_decisions_are_deleted() {
     let site = Site::new();
     site.skep(&["init"]);
     site.skep(&["deploy", "models"]);
-    for (kind, id) in [("form", "expense-approval"), ("decision", "expense-policy")] {
-        let delete = ["delete", kind, id, "--version", "1", "--yes"];
+    for (kind, id) in [
+        ("forms", "expense-approval"),
+        ("decisions", "expense-policy"),
+    ] {
+        let delete = [kind, "delete", id, "--version", "1", "--yes"];
         site.skep(&delete);
         assert_eq!(site.place.fails(&delete).0, 5);
     }
     let text = site.skep(&["deploy", "--dry-run", "models/expense.bpmn"]);
     assert_eq!(text.matches("was not found").count(), 2, "{text}");
+}
+
+#[test]
+fn a_deleted_process_is_known_while_anything_remains_of_it() {
+    let site = Site::new();
+    deploy(&site, "sleep");
+    site.start("hive", json!({}));
+    let delete = ["processes", "delete", "hive", "--version", "1", "--yes"];
+    let with_history = [&delete[..], &["--history"]].concat();
+    site.skep(&delete);
+    site.prints(&["processes"], " 1 (deleted) ");
+    site.refuses(&delete, 5, "already deleted");
+    site.refuses(&with_history, 6, "still has running instances");
+    let said = site.skep(&["instances", "cancel", "hive", "payment"]);
+    assert!(
+        said.starts_with("Cancelled") && !said.contains("note"),
+        "{said}"
+    );
+    assert!(site.json(&["processes", "hive"]).is_empty());
+    site.place.insist(&with_history);
+    eventually(|| match site.json(&["instances", "hive"]).len() {
+        0 => Ok(()),
+        count => Err(format!("{count} instances remain")),
+    });
+}
+
+#[test]
+fn the_history_of_a_deleted_decision_is_deleted() {
+    let site = Site::new();
+    site.skep(&["init"]);
+    site.skep(&["deploy", "models"]);
+    let amount = r#"{"amount": 240}"#;
+    site.place.insist(&[
+        "decisions",
+        "evaluate",
+        "expense-policy",
+        "--variables",
+        amount,
+    ]);
+    let delete = [
+        "decisions",
+        "delete",
+        "expense-policy",
+        "--version",
+        "1",
+        "--yes",
+    ];
+    site.skep(&delete);
+    site.prints(
+        &[&delete[..], &["--history"]].concat(),
+        "Deleted the history of",
+    );
+    eventually(
+        || match site.post("/decision-instances/search", &json!({}))["items"].get(0) {
+            None => Ok(()),
+            Some(evaluation) => Err(format!("{evaluation} remains")),
+        },
+    );
 }

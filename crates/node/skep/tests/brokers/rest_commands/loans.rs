@@ -103,10 +103,14 @@ fn instances_are_found_by_the_consoles_words() {
     site.refuses(&["instances", "amount>much"], 2, "expected a number");
     // What a search finds by similarity is not cancelled.
     for word in ["Eva Müller", "application", "kind=K", "completed"] {
-        site.prints(&["cancel", word, "--yes"], "No running instance");
+        site.prints(
+            &["instances", "cancel", word, "--yes"],
+            "No running instance",
+        );
     }
     site.prints(
         &[
+            "instances",
             "cancel",
             "business:LN-4010",
             "amount>5000",
@@ -136,10 +140,10 @@ fn called_and_suspended_instances_are_accounted_for() {
         &["instances", &first],
         "ACTIVE, incident in called instance",
     );
-    site.prints(&["instance", &second], "\n  waits to be resumed\n");
+    site.prints(&["instances", "show", &second], "\n  waits to be resumed\n");
     site.prints(&["incidents", "--process", "loan"], "block 2 instances");
     site.refuses(
-        &["cancel", "work", "--yes"],
+        &["instances", "cancel", "work", "--yes"],
         6,
         "skipped 2 called instances",
     );
@@ -164,7 +168,10 @@ fn called_and_suspended_instances_are_accounted_for() {
         &json!({}),
     );
     site.refuses(&retry(called), 6, "suspended");
-    site.prints(&["cancel", "*", "--yes"], "Cancelled 2 instances");
+    site.prints(
+        &["instances", "cancel", "*", "--yes"],
+        "Cancelled 2 instances",
+    );
 }
 
 #[test]
@@ -186,7 +193,7 @@ fn both_kinds_of_user_tasks_are_listed_and_completed() {
         "Z (late 'Too late')\n",
         &format!("waits for a user to complete user task {sign}"),
     ] {
-        site.prints(&["instance", &loan], line);
+        site.prints(&["instances", "show", &loan], line);
     }
     site.skep(&[
         "tasks",
@@ -209,7 +216,7 @@ fn the_mask_of_a_hidden_variable_is_never_written() {
     let site = site();
     let loan = site.start("loan", json!({"kind": "k", "iban": "DE02", "stars": "***"}));
     site.prints(&["variables", &loan, "iban"], "iban  (hidden)");
-    site.refuses(&["set", &loan, "iban=***"], 2, "is hidden");
+    site.refuses(&["variables", "set", &loan, "iban=***"], 2, "is hidden");
     let task = site.task(&["--unassigned"]);
     for command in [
         &["tasks", "complete", &task][..],
@@ -223,7 +230,7 @@ fn the_mask_of_a_hidden_variable_is_never_written() {
             "is hidden",
         );
     }
-    site.skep(&["set", &loan, "stars=***", "iban=DE03"]);
+    site.skep(&["variables", "set", &loan, "stars=***", "iban=DE03"]);
 }
 
 #[test]

@@ -48,14 +48,17 @@ fn cancel_selects_no_more_than_the_list() {
     let site = Site::new();
     let key = site.start("work", json!({"kind": "k", "note": "a\nb"}));
     for word in ["A-1", "incidnet", "busines:A-1", "x*"] {
-        site.refuses(&["cancel", "work", word, "--yes"], 2, word);
+        site.refuses(&["instances", "cancel", "work", word, "--yes"], 2, word);
     }
     for word in ["KIND!=*", "note=*n*", "1234567890"] {
         site.prints(&["instances", &key, word], "no such instances");
-        site.prints(&["cancel", &key, word, "--yes"], "No running instance");
+        site.prints(
+            &["instances", "cancel", &key, word, "--yes"],
+            "No running instance",
+        );
     }
     site.prints(
-        &["cancel", "work", "payment", "kind=k"],
+        &["instances", "cancel", "work", "payment", "kind=k"],
         "Cancelled instance",
     );
 }
@@ -66,7 +69,11 @@ fn nothing_is_changed_by_the_value_of_a_hidden_variable() {
     site.start("work", json!({"kind": "***", "iban": "keep"}));
     for word in ["iban!=keep", "iban=keep", "IBAN.bank!=*"] {
         site.prints(&["instances", word], "no such instances");
-        site.refuses(&["cancel", word, "--yes"], 6, "hidden variable 'iban'");
+        site.refuses(
+            &["instances", "cancel", word, "--yes"],
+            6,
+            "hidden variable 'iban'",
+        );
     }
     let negated = variable("iban", json!({"$neq": "\"keep\""}));
     site.answers("cancellation", &negated, 400);
@@ -75,7 +82,10 @@ fn nothing_is_changed_by_the_value_of_a_hidden_variable() {
         &json!({"filter": {"$or": [negated["filter"]]}}),
         400,
     );
-    site.prints(&["cancel", "iban=*", "kind!=k"], "Cancelled instance");
+    site.prints(
+        &["instances", "cancel", "iban=*", "kind!=k"],
+        "Cancelled instance",
+    );
 }
 
 fn retries_by_message(site: &Site) {
@@ -131,13 +141,13 @@ fn released_usage_works_against_the_previous_release() {
         "--state",
         "active",
     ];
-    site.prints(&["instances", "unknown"], "no such instances");
+    site.prints(&["instances", "list", "unknown"], "no such instances");
     site.prints(&["incidents", "--instance", &key], "no incidents");
-    for command in ["instance", "variables"] {
-        site.prints(&[command, &key], &key);
+    for [noun, verb] in [["instances", "show"], ["variables", "list"]] {
+        site.prints(&[noun, verb, &key], &key);
     }
-    for command in ["instances", "cancel"] {
-        site.prints(&[&[command], &words[..]].concat(), &key);
+    for verb in ["list", "cancel"] {
+        site.prints(&[&["instances", verb], &words[..]].concat(), &key);
     }
 }
 
@@ -146,7 +156,7 @@ fn several_states_select_the_union_of_each() {
     let site = Site::new();
     site.stuck("oven", &["no gas"]);
     let ended = site.start("work", json!({"kind": "k", "id": "LN-10"}));
-    site.skep(&["cancel", &ended]);
+    site.skep(&["instances", "cancel", &ended]);
     site.start("work", json!({"kind": "k", "name": "Eva Novak"}));
     for (words, count) in [
         (&["at:old-work", "incident", "canceled"][..], 2),
@@ -237,7 +247,7 @@ fn a_failed_retry_keeps_when_a_cause_was_first_seen() {
     assert_ne!(after["lastSeen"], before["lastSeen"]);
 
     // A later occurrence of a cause that was gone starts anew.
-    site.skep(&["cancel", &instance]);
+    site.skep(&["instances", "cancel", &instance]);
     site.stuck("oven", &["no gas"]);
     let again = site.json(&["incidents"]).remove(0);
     assert_eq!(again["since"], again["lastSeen"]);

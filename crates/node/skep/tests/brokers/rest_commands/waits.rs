@@ -27,7 +27,7 @@ fn a_job_type_is_marked_until_a_worker_polls() {
     let instance = site.start("work", json!({"kind": name}));
     site.has(&["workers"], &[name, "NO WORKER"]);
     site.prints(
-        &["instance", &instance],
+        &["instances", "show", &instance],
         r"no worker polls for this job type: skep workers 'bake it'\''s'",
     );
     assert_eq!(site.json(&["workers", "bake*"])[0]["waiting"], 1);
@@ -81,7 +81,7 @@ fn a_message_names_its_receiver_or_its_near_matches() {
     let instance = site.start("payment", json!({"order": "A-1"}));
     let deadline = Instant::now() + TIMEOUT;
     while !site
-        .skep(&["instance", &instance])
+        .skep(&["instances", "show", &instance])
         .contains("skep messages paid")
     {
         assert!(Instant::now() < deadline, "no subscription was opened");
@@ -122,7 +122,7 @@ fn a_message_names_its_receiver_or_its_near_matches() {
 fn one_timer_is_rescheduled_and_fired() {
     let (site, instances) = paused(1);
     let list = format!("timers list --instance {}", instances[0]);
-    site.prints(&["instance", &instances[0]], &list);
+    site.prints(&["instances", "show", &instances[0]], &list);
     let timer = site.json(&words(&list)).remove(0);
     let key = timer["timerKey"].as_str().unwrap();
     site.skep(&["timers", "reschedule", key, "--to", "2099-01-10T12:00Z"]);
@@ -136,7 +136,7 @@ fn one_timer_is_rescheduled_and_fired() {
     );
     site.prints(&words(&list), "2099-01-08T12:00");
     site.prints(&["timers", "fire", key], "Fired timer");
-    site.prints(&["instance", &instances[0]], "COMPLETED");
+    site.prints(&["instances", "show", &instances[0]], "COMPLETED");
 }
 
 #[test]
@@ -158,7 +158,7 @@ fn a_batch_of_timers_needs_consent_and_reports_refusals() {
     );
     assert_eq!(due_soon(), 3);
 
-    site.skep(&["suspend", &instances[0]]);
+    site.skep(&["instances", "suspend", &instances[0]]);
     site.refuses(
         &words("timers fire --process pause --dry-run"),
         6,

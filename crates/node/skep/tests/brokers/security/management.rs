@@ -179,6 +179,7 @@ fn backup_and_restore_work_through_a_gateway_with_credentials() {
     let mut front = Place::without_store(1);
     front.set("ZEEBE_GATEWAY_NETWORK_HOST", "127.0.0.1");
     front.set("ZEEBE_GATEWAY_NETWORK_PORT", &free_port().to_string());
+    front.unset("ZEEBE_ADDRESS");
     front.set("ZEEBE_GATEWAY_CLUSTER_REQUESTTIMEOUT", "2m");
     front.set(
         "ZEEBE_GATEWAY_CLUSTER_INITIALCONTACTPOINTS",
@@ -196,7 +197,7 @@ fn backup_and_restore_work_through_a_gateway_with_credentials() {
         front.set("SKEP_MANAGEMENT_PASSWORD", next);
     }
     front.take_backup(1);
-    let restored = front.skep(&["restore", "--cluster", "--backupId=1", "--yes"]);
+    let restored = front.skep(&["restore", "cluster", "--backupId=1", "--yes"]);
     assert!(restored.contains("backup 1"), "{restored}");
 }
 

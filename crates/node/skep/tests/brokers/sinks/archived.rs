@@ -155,7 +155,7 @@ fn replay_survives_a_crash_and_omits_what_was_purged_or_abandoned() {
     place.take_backup(9_000_000_000_000);
     end(&place, 4);
     place.insist(&["backup", "take", "--wait"]);
-    place.skep(&["restore", "--cluster", "--backupId=9000000000000", "--yes"]);
+    place.skep(&["restore", "cluster", "--backupId=9000000000000", "--yes"]);
     await_ready(&place);
     end(&place, 1);
     database.await_sql(STATES, "TERMINATED 3");

@@ -25,7 +25,7 @@ pub fn await_both(place: &Place, wanted: &str) {
 }
 
 fn restore_in_place(place: &Place) {
-    place.skep(&["restore", "--cluster", "--backupId=1", "--yes"]);
+    place.skep(&["restore", "cluster", "--backupId=1", "--yes"]);
     await_ready(place);
 }
 

@@ -36,7 +36,7 @@ fn documents_survive_a_kill_and_a_restore() {
     let _broker = place.start();
     let before = await_instances(&search, 4);
 
-    place.skep(&["restore", "--cluster", "--backupId=1", "--yes"]);
+    place.skep(&["restore", "cluster", "--backupId=1", "--yes"]);
     await_ready(&place);
     create(&place, 3);
     let after = await_instances(&search, 7);

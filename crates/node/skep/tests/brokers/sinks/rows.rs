@@ -41,7 +41,7 @@ fn backfill_restore_undo_deletion_and_purge_reach_the_database() {
     create(&place, 3);
     post(port, keys[1], "cancellation");
     database.await_sql(STATES, "ACTIVE 5, TERMINATED 2");
-    place.skep(&["restore", "--cluster", "--backupId=1", "--yes"]);
+    place.skep(&["restore", "cluster", "--backupId=1", "--yes"]);
     await_ready(&place);
     database.await_sql(STATES, "ACTIVE 3, TERMINATED 1");
     create(&place, 1);

@@ -73,7 +73,7 @@ fn unarchived_work_is_listed_and_restored_after_a_failback() {
     std::fs::write(&changed, model + "<!-- changed -->").unwrap();
     first.skep(&["deploy", changed.to_str().unwrap()]);
     let created = fill(first, 3, 20).keys;
-    first.skep(&["cancel", &created[2].to_string()]);
+    first.skep(&["instances", "cancel", &created[2].to_string()]);
     first.skep(&["publish", "late", "--correlation-key", "1"]);
     old.remove(0).kill();
     let segment = backup_files(first, "journal/")
@@ -139,7 +139,7 @@ fn restore_as_suggested(second: &Place, shared: i64) {
     let key = shared.to_string();
     let replace = ["restore", "instances", "--timeline", "1", &key, "--yes"];
     assert_eq!(second.fails(&replace).0, 6);
-    second.skep(&["cancel", &key]);
+    second.skep(&["instances", "cancel", &key]);
     second.skep(&replace);
     assert_eq!(unpaid(second).len(), 1 + 2);
 }

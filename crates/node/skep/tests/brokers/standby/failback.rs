@@ -162,7 +162,7 @@ fn cancelled_instance_returns_with_its_documents() {
         .map(|id| json!({"camunda.document.type": "camunda", "documentId": id}));
     let key = start(port, "1", &json!({"id": "1", "order": {"files": files}}));
     assert_eq!(document(port, "DELETE", "a").0, 204);
-    place.skep(&["cancel", &key]);
+    place.skep(&["instances", "cancel", &key]);
     assert_eq!(document(port, "DELETE", "b").0, 204);
     place.insist(&["backup", "take", "--wait"]);
     let text = place.skep(&["restore", "instances", &key, "--yes"]);

@@ -32,7 +32,7 @@ fn await_instances(place: &Place, state: &str, count: u64) {
 /// Only the index knows of these two instances afterwards.
 fn end_two(place: &Place) {
     for key in fill(place, 2, 10).keys {
-        place.insist(&["cancel", &key.to_string()]);
+        place.insist(&["instances", "cancel", &key.to_string()]);
     }
 }
 
