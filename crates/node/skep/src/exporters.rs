@@ -190,7 +190,7 @@ fn overview(all: &[ExporterReport]) -> String {
 fn name_pending_brokers(changed: &ExporterChanged) {
     for broker in &changed.pending_brokers {
         eprintln!(
-            "note: broker {broker} has not confirmed the change; it applies it once it is reachable and upgraded"
+            "note: broker {broker} has not confirmed the change; it applies it once it is reachable"
         );
     }
 }

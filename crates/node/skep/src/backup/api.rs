@@ -111,6 +111,12 @@ impl Api {
         parse(status, &body)
     }
 
+    /// Whether the cluster says that it has no backup store.
+    pub async fn lacks_store(&self) -> bool {
+        let answer = self.call(Method::GET, BACKUPS, None).await;
+        matches!(answer, Ok((StatusCode::BAD_REQUEST, _)))
+    }
+
     /// What happens to the backups by itself; nothing if the broker does not say.
     pub async fn schedule(&self) -> Schedule {
         let answer = self.call(Method::GET, SCHEDULE, None).await;

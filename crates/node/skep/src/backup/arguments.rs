@@ -84,8 +84,7 @@ Example, to change the key:
   (give all brokers the new key, one after the other)
   skep backup keys --remove 8f3a…      # the id of the old one
 
-A removed key opens nothing that is written afterwards. Existing objects are not re-encrypted.
-Upgrade all brokers before you use --remove or --rotate.";
+A removed key opens nothing that is written afterwards. Existing objects are not re-encrypted.";
 
 /// The arguments of `skep backup keys`.
 #[derive(Debug, clap::Args)]

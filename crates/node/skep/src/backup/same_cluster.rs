@@ -62,6 +62,13 @@ pub async fn refuse_foreign(
         Err(failure) if proof == Proof::Required && !target.is_broker_of(config) => {
             format!("cannot confirm that it is its own ({failure})")
         }
+        // A drill is cut off from the store that it was restored from.
+        Err(failure) if failure.code() == Code::Refused && !config.is_drill => {
+            if !Api::new(target).await?.lacks_store().await {
+                return Ok(());
+            }
+            "has none".to_owned()
+        }
         _ => return Ok(()),
     };
     let text = format!(

@@ -53,11 +53,7 @@ pub async fn status(target: &Target, arguments: StatusArguments) -> Result<(), F
             "notes": details.notes,
             "verdict": verdict,
         });
-        if metadata.contains_key("skep-conditions-truncated") {
-            eprintln!(
-                "warning: the output is incomplete: /actuator/health of each broker has more conditions"
-            );
-        }
+        warn_if_truncated(&metadata);
         return output::print(format_args!("{}", table::to_json(&json)?));
     }
     let product = version.map_or_else(|| "Gateway".to_owned(), |version| format!("Skep {version}"));
@@ -167,6 +163,14 @@ fn condition_lines(metadata: &MetadataMap, topology: &proto::TopologyResponse) -
         lines.push("There are more conditions; see /actuator/health of each broker".to_owned());
     }
     lines
+}
+
+fn warn_if_truncated(metadata: &MetadataMap) {
+    if metadata.contains_key("skep-conditions-truncated") {
+        eprintln!(
+            "warning: the output is incomplete: /actuator/health of each broker has more conditions"
+        );
+    }
 }
 
 fn broker_json(broker: &proto::BrokerInfo) -> Value {

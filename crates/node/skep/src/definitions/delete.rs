@@ -109,19 +109,18 @@ async fn deleted(
     Ok(found)
 }
 
-/// Deletes a version.
-pub async fn version(
-    target: &Target,
+/// The key of the resource to delete, and the words for what that deletes.
+async fn find(
+    api: &Api,
     kind: &Kind,
     arguments: &VersionArguments,
     history: bool,
-) -> Result<(), Failure> {
-    let api = Api::of_tenant(target, &arguments.tenant).await?;
+) -> Result<(String, String), Failure> {
     let filter = json!({kind.id: arguments.id, "version": arguments.version});
     let mut found = api.all(kind.path, &filter).await?;
     let is_deleted = found.is_empty();
     if is_deleted {
-        found = deleted(&api, kind, arguments).await?;
+        found = deleted(api, kind, arguments).await?;
     }
     let mut what = format!(
         "version {} of {} {}",
@@ -172,6 +171,18 @@ pub async fn version(
     } else if history {
         what.push_str(", with its history");
     }
+    Ok((key, what))
+}
+
+/// Deletes a version.
+pub async fn version(
+    target: &Target,
+    kind: &Kind,
+    arguments: &VersionArguments,
+    history: bool,
+) -> Result<(), Failure> {
+    let api = Api::of_tenant(target, &arguments.tenant).await?;
+    let (key, what) = find(&api, kind, arguments, history).await?;
     let result = json!({"dryRun": arguments.dry_run, "resourceKey": key});
     if arguments.dry_run {
         arguments.output.result(&result)?;

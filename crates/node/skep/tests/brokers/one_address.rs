@@ -130,6 +130,16 @@ fn what_is_configured_here_is_not_taken_for_the_selected_cluster() {
 }
 
 #[test]
+fn a_store_is_not_taken_for_a_cluster_that_has_none() {
+    let mut place = Place::without_store(1);
+    let _broker = place.start();
+    place.set("ZEEBE_BROKER_DATA_BACKUP_STORE", "FILESYSTEM");
+    place.set("ZEEBE_BROKER_DATA_BACKUP_FILESYSTEM_BASEPATH", ".");
+    let (code, said) = place.fails(&["backup", "clean", "--dry-run"]);
+    assert!(code == 2 && said.contains("cluster has none"), "{said}");
+}
+
+#[test]
 fn exit_code_does_not_depend_on_a_reader_of_standard_error() {
     let (reader, writer) = std::io::pipe().unwrap();
     drop(reader);
