@@ -53,7 +53,6 @@ fn terminal(old: &Place, new: &Place) -> Place {
         "PATH",
         &format!("{programs}:{}", std::env::var("PATH").unwrap()),
     );
-    terminal.set("CAMUNDA_REST_ADDRESS", new.variable("CAMUNDA_REST_ADDRESS"));
     terminal.set("OLD", old.variable("SKEP_MANAGEMENT"));
     terminal.set("NEW", new.variable("SKEP_MANAGEMENT"));
     terminal
@@ -104,7 +103,10 @@ fn the_runbook_recovers_every_acknowledged_instance() {
     let restore = diverged
         .lines()
         .find(|it| it.trim().starts_with("skep restore instances"));
-    let restored = run(&terminal, &format!("{} --yes", restore.expect(&diverged)));
+    let restored = run(
+        &terminal,
+        &format!(r#"{} --address "$NEW" --yes"#, restore.expect(&diverged)),
+    );
     // They have new keys, in the last column.
     let keys = restored
         .lines()
