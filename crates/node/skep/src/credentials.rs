@@ -4,6 +4,7 @@
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use http::{Method, header};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 
 use crate::connection::{CredentialArguments, TlsArguments};
@@ -91,10 +92,9 @@ async fn fetch(
             .map(|audience| ("audience", audience)),
     );
     form.extend(given.scope.as_deref().map(|scope| ("scope", scope)));
-    let form: Vec<String> = form
-        .into_iter()
-        .map(|(name, value)| format!("{name}={}", encoded(value)))
-        .collect();
+    let form = form_urlencoded::Serializer::new(String::new())
+        .extend_pairs(form)
+        .finish();
     let provider = Server {
         name: "identity provider",
         option: "--authorization-server",
@@ -102,7 +102,7 @@ async fn fetch(
     };
     let caller = Caller::new(server, provider, tls)?;
     let kind = "application/x-www-form-urlencoded";
-    let body = Some((kind, form.join("&")));
+    let body = Some((kind, form));
     let (status, body) = caller.call(Method::POST, "", body).await?;
     let token = serde_json::from_slice::<Value>(&body).ok();
     let token = token.and_then(|answer| Some(answer.get("access_token")?.as_str()?.to_owned()));
@@ -120,19 +120,12 @@ async fn fetch(
 
 /// Encodes a segment of a path.
 pub fn segment(value: &str) -> String {
-    encoded(value).replace('+', "%20")
-}
-
-/// Encodes a value for a form.
-fn encoded(value: &str) -> String {
-    let encode = |byte: u8| match byte {
-        b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'*' => {
-            char::from(byte).to_string()
-        }
-        b' ' => "+".to_owned(),
-        _ => format!("%{byte:02X}"),
-    };
-    value.bytes().map(encode).collect()
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
+        .remove(b'-')
+        .remove(b'.')
+        .remove(b'_')
+        .remove(b'*');
+    utf8_percent_encode(value, RESERVED).to_string()
 }
 
 /// Adds the credentials to every call.

@@ -6,6 +6,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use crate::addressing::address::endpoint;
+
 /// Time limit for finding out what answers at the address.
 const INTRODUCTION_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -15,22 +17,17 @@ const GREETING: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
 /// Whether a gateway answers at this address of the management API. It only speaks HTTP/2, and
 /// begins with its own settings frame.
 pub async fn is_gateway(address: &str) -> bool {
-    let (scheme, rest) = address.split_once("://").unwrap_or(("http", address));
-    let host = rest.split('/').next().unwrap_or_default();
     // With TLS, certificates would be needed.
-    if scheme != "http" || host.is_empty() {
+    let Some((host, port)) = endpoint(address).filter(|_| address.starts_with("http://")) else {
         return false;
-    }
-    let frame = timeout(INTRODUCTION_TIMEOUT, first_frame(host)).await;
+    };
+    let frame = timeout(INTRODUCTION_TIMEOUT, first_frame(&format!("{host}:{port}"))).await;
     // After the length comes the type of the frame; 4 stands for settings.
     matches!(frame, Ok(Ok([_, _, _, 4, ..])))
 }
 
-async fn first_frame(host: &str) -> std::io::Result<[u8; 9]> {
-    let mut stream = match host.contains(':') {
-        true => TcpStream::connect(host).await?,
-        false => TcpStream::connect((host, 80)).await?,
-    };
+async fn first_frame(authority: &str) -> std::io::Result<[u8; 9]> {
+    let mut stream = TcpStream::connect(authority).await?;
     stream.write_all(GREETING).await?;
     let mut head = [0; 9];
     stream.read_exact(&mut head).await?;

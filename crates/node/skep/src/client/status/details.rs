@@ -48,10 +48,14 @@ pub async fn status_details(target: &Target, is_primary: bool) -> StatusDetails 
     let (recovery, exporters) =
         tokio::join!(api.recovery(), crate::exporters::status_lines(&management));
     // The broker reuses the recovery status, so that both agree.
-    let verdict = management.call(Method::GET, "/actuator/cluster/verdict", None).await;
+    let verdict = management
+        .call(Method::GET, "/actuator/cluster/verdict", None)
+        .await;
     let lines = kept.iter().map(kept_line).chain(recovery_line(&recovery));
     StatusDetails {
         notes: lines.chain(exporters).collect(),
-        verdict: verdict.ok().and_then(|(_, body)| serde_json::from_slice(&body).ok()),
+        verdict: verdict
+            .ok()
+            .and_then(|(_, body)| serde_json::from_slice(&body).ok()),
     }
 }
