@@ -1,7 +1,8 @@
 //! Opens the data directory and the backup store, in the order in which they depend on each other.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use skep_backup_service::store::{
     Continuity, StartingData, StoreOfBroker, activate, open_configured_store, timeline_name,
 };

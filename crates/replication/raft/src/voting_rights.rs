@@ -37,11 +37,12 @@
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
+use parking_lot::{Mutex, MutexGuard};
 use skep_protocol::Index;
 use tokio::sync::Notify;
 use tokio::time::Instant;
@@ -215,7 +216,7 @@ impl VotingRights {
     }
 
     fn lock(&self) -> MutexGuard<'_, Required> {
-        self.required.lock().unwrap_or_else(PoisonError::into_inner)
+        self.required.lock()
     }
 
     /// The entry that a candidate must have.

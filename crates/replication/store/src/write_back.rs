@@ -11,10 +11,11 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use skep_governor::{Awaited, Kind, work_for};
 use skep_state::{FlushTicket, StateError, Store};
 use skep_system::backoff::Backoff;
@@ -184,8 +185,7 @@ impl Drop for WriteBack {
 
 impl Shared {
     fn lock(&self) -> MutexGuard<'_, State> {
-        // No user code runs under the lock, and the state is valid at every moment.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     fn write_all(&self) {
@@ -224,19 +224,10 @@ impl Shared {
                 return None;
             }
             let soonest = state.lanes.iter().filter_map(|lane| lane.not_before).min();
-            state = match soonest {
-                Some(time) => {
-                    let pause = time.saturating_duration_since(now);
-                    self.write
-                        .wait_timeout(state, pause)
-                        .unwrap_or_else(PoisonError::into_inner)
-                        .0
-                }
-                None => self
-                    .write
-                    .wait(state)
-                    .unwrap_or_else(PoisonError::into_inner),
-            };
+            match soonest {
+                Some(time) => _ = self.write.wait_until(&mut state, time),
+                None => self.write.wait(&mut state),
+            }
         }
     }
 
@@ -293,10 +284,7 @@ impl Shared {
             if let Some(store) = state.due.pop_front() {
                 return Some(store);
             }
-            state = self
-                .compact
-                .wait(state)
-                .unwrap_or_else(PoisonError::into_inner);
+            self.compact.wait(&mut state);
         }
     }
 }
