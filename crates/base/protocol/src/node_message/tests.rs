@@ -141,11 +141,13 @@ fn answers() -> Vec<NodeAnswer> {
 
 /// All samples, encoded.
 fn samples() -> Vec<Vec<u8>> {
-    let messages = messages().into_iter().map(|one| one.encode());
+    let mut messages = Vec::from_iter(messages().iter().map(NodeMessage::encode));
+    messages.insert(1, UNTAGGED_STATUS.to_vec());
     let requests = requests().into_iter().map(|one| one.encode());
     let answers = answers().into_iter().map(|one| one.encode());
     let raft = [encode_raft(PartitionId(3), b"vote")];
     messages
+        .into_iter()
         .chain(requests)
         .chain(answers)
         .chain(raft)
@@ -238,9 +240,7 @@ fn the_bytes_are_those_of_version_1() {
         let digits = bytes.iter().map(|byte| format!("{byte:02x}"));
         digits.collect::<String>() + "\n"
     };
-    let mut samples = samples();
-    samples.insert(1, UNTAGGED_STATUS.to_vec());
-    let text: String = samples.iter().map(hex).collect();
+    let text: String = samples().iter().map(hex).collect();
     assert_eq!(std::fs::read_to_string(path).unwrap(), text);
 }
 
