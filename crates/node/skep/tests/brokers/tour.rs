@@ -122,13 +122,9 @@ fn run_names_data_in_its_former_folders() {
     let place = clone_of_the_repository();
     let root = place.directory.path();
     std::fs::create_dir(root.join("backups")).unwrap();
-    let output = place.command("bash").arg("./run").output().unwrap();
-    let text = common::text_of(&output);
-    assert!(
-        !output.status.success() && text.contains("./backups"),
-        "{text}"
-    );
-    assert!(!root.join("skep-data").exists());
+    let mut run = place.command("bash");
+    let text = common::text_of(&run.args(["./run", "--version"]).output().unwrap());
+    assert!(text.contains("mv backups skep-data/"), "{text}");
 }
 
 #[test]
