@@ -340,9 +340,7 @@ impl OwnedStore {
             .iter()
             .find(|it| it.verdict == Verdict::Writer)
             .map(|it| it.revision);
-        let of_session = self
-            .session_facts(&session, &stored, &peers, read_at)
-            .await?;
+        let of_session = self.session_facts(&session, &stored, &peers, read_at);
         let is_outside =
             of_session.membership == Membership::Outside && presence == Presence::Quorum;
         let succession = self
@@ -412,20 +410,20 @@ impl OwnedStore {
         Ok(comparison)
     }
 
-    async fn session_facts(
+    fn session_facts(
         &self,
         session: &WriterSession,
         stored: &Stored,
         peers: &[Option<WriterStatus>],
         read_at: Instant,
-    ) -> Result<Session<String>, BackupError> {
+    ) -> Session<String> {
         let (log, fork) = (self.key(), stored.fork(session));
         let membership = match peers.iter().flatten().any(|it| session.has(&it.writer)) {
             _ if session.has(&self.sessions.own) => Membership::Own,
             true => Membership::Peer,
             false => Membership::Outside,
         };
-        Ok(Session {
+        Session {
             log: Some(session.log.clone()).filter(|it| !it.is_empty()),
             membership,
             may_run: self.sessions.may_run(session),
@@ -436,7 +434,7 @@ impl OwnedStore {
             is_published: Some(&session.log) == log.as_ref()
                 && stored.stated == log
                 && session.abandoned == fork,
-        })
+        }
     }
 
     fn latest_ownership(
