@@ -6,7 +6,7 @@ extended_packages="xtask skep-load"
 
 # The first tier runs every test program whole, except these: of them, only the tests that match.
 declare -A first_tier=(
-    [skep::brokers]='^(broker|cluster|continuous|corpus|crash|defaults|dev|encrypted|import|in_place|keeper|metrics|rest_api|restored_cluster|scaling|search)::|^released::configuration'
+    [skep::brokers]='^(broker|cluster|continuous|corpus|crash|defaults|dev|encrypted|import|in_place|keeper|metrics|rest_api|restored_cluster|scaling|search)::'
     [skep-histories::histories]='^(former_failures|sole_voter|a_change_waits|a_seed_repeats)'
     [skep-sim::integration]='^(cluster|exporters|seeds)::'
 )

@@ -286,7 +286,7 @@ fn a_proposal_that_is_too_large_is_refused_and_others_go_on() {
         let store = store(dir.path());
         let (mut node, sink) = node(&store, None).await;
         sink.leads().await;
-        node.propose(Bytes::from(vec![1; 2 << 20]));
+        node.propose(Bytes::from(vec![1; skep_log::limits::ENTRY_BYTES_MAX]));
         node.propose(proposal(1));
         sink.committed(1).await;
         let events = sink.events.lock().unwrap().clone();
