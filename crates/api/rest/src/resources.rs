@@ -119,7 +119,11 @@ impl Content for Files {
             match (&*part.name, part.file_name) {
                 ("tenantId", _) => {
                     let text = String::from_utf8_lossy(&part.content);
-                    files.tenant_id = Some(text.trim().to_owned());
+                    let before = files.tenant_id.replace(text.trim().to_owned());
+                    if before.is_some_and(|before| before != text.trim()) {
+                        let detail = "The parts 'tenantId' have different values. Give only one";
+                        return Err(Problem::invalid_argument(detail));
+                    }
                 }
                 ("resources", Some(resource_name)) => files.resources.push(DeploymentResource {
                     resource_name,
@@ -127,6 +131,12 @@ impl Content for Files {
                 }),
                 ("resources", None) => {
                     let detail = "Expected each part 'resources' to have a file name, which says what it is, but one has none";
+                    return Err(Problem::invalid_argument(detail));
+                }
+                (other, Some(name)) => {
+                    let detail = format!(
+                        "The file '{name}' is in a part '{other}'. Name that part 'resources'"
+                    );
                     return Err(Problem::invalid_argument(detail));
                 }
                 _ => {}

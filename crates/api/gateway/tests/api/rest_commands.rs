@@ -510,11 +510,17 @@ async fn deployment_without_file_names_or_parts_is_refused() {
     let rest = Rest::echoing().await;
     let nameless = part("name=\"resources\"", "<x>") + "--b--";
     let other = part("name=\"tenantId\"", "other") + "--b--";
+    let model = part("name=resources; filename=a.bpmn", "<x>");
+    let misnamed = model.clone() + &part("name=resource; filename=b.bpmn", "<x>") + "--b--";
+    let tenants =
+        model + &part("name=tenantId", "a") + &part("name=tenantId", "<default>") + "--b--";
     for (kind, body, status) in [
         (BOUNDARY, &*nameless, 400),
         (BOUNDARY, &*other, 400),
         (BOUNDARY, "", 400),
         (BOUNDARY, "--b", 400),
+        (BOUNDARY, &misnamed, 400),
+        (BOUNDARY, &tenants, 400),
         ("multipart/form-data", "--b--", 400),
         ("application/json", "{}", 415),
     ] {
