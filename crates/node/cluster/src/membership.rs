@@ -346,6 +346,8 @@ impl Membership {
             Some(because(cause).run("skep restore cluster"))
         };
         let held = self.hold().or_else(|| self.slow_contacts()).map(because);
+        // The hold may be the empty start itself, which has a command.
+        let held = held.filter(|held| empty().is_none_or(|it| it.cause != held.cause));
         conditions.extend(held.or_else(empty).filter(|_| self.is_member()));
         let mut problems = Vec::new();
         for (broker, _) in reports.iter().filter(|(_, it)| it.has_diverged) {
