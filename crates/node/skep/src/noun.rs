@@ -28,9 +28,9 @@ pub async fn refuse_unknown_verb<V: Subcommand>(
     words: impl IntoIterator<Item = &String>,
     is_known: impl AsyncFn(&str) -> Result<bool, Failure>,
 ) -> Result<(), Failure> {
-    for (place, word) in words.into_iter().enumerate() {
+    for word in words {
         let is_misplaced = V::has_subcommand(word);
-        let may_be_verb = is_misplaced || place == 0 && is_plain(word);
+        let may_be_verb = is_misplaced || is_plain(word);
         if !may_be_verb || is_known(word).await? {
             continue;
         }
@@ -49,5 +49,5 @@ pub async fn refuse_unknown_verb<V: Subcommand>(
 }
 
 fn is_plain(word: &str) -> bool {
-    (word.bytes()).all(|byte| byte.is_ascii_alphabetic() || byte == b'-')
+    (word.bytes()).all(|byte| byte.is_ascii_alphabetic() || matches!(byte, b'-' | b'_'))
 }

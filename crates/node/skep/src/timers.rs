@@ -36,7 +36,7 @@ pub enum Verb {
     #[command(group = ArgGroup::new("change").required(true).args(["to", "by"]))]
     Reschedule {
         /// The new due date: 18:00, 2026-12-24T18:00Z, or a time from now such as 2h
-        #[arg(long, value_name = "TIME", value_parser = time::future)]
+        #[arg(long, value_name = "TIME", value_parser = time::future, allow_hyphen_values = true)]
         to: Option<Timestamp>,
         /// Shift each due date, such as by 3d or -30m
         #[arg(long, value_name = "TIME", value_parser = time::shift, allow_hyphen_values = true)]
@@ -58,7 +58,7 @@ struct TimerFilter {
     #[arg(long, value_name = "KEY", value_parser = key)]
     instance: Option<String>,
     /// Only due before then: 18:00, 2026-12-24T18:00Z, or a time from now such as 2h
-    #[arg(long, value_name = "TIME", value_parser = time::future)]
+    #[arg(long, value_name = "TIME", value_parser = time::future, allow_hyphen_values = true)]
     due_before: Option<Timestamp>,
 }
 

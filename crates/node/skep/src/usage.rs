@@ -14,7 +14,7 @@ use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::parser::ValueSource;
-use clap::{Arg, ArgMatches, Command, CommandFactory, Error, FromArgMatches};
+use clap::{Arg, ArgAction, ArgMatches, Command, CommandFactory, Error, FromArgMatches};
 
 use crate::addressing::Intent;
 use crate::cli::{self, Cli};
@@ -32,7 +32,8 @@ pub struct Line {
 /// Parses the arguments, of which the first is the program's name.
 pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Line, Error> {
     let mut program = Cli::command();
-    let all = program.try_get_matches_from_mut(arguments);
+    let arguments = Vec::from_iter(arguments);
+    let all = program.try_get_matches_from_mut(&arguments);
     let all = all.map_err(|error| with_nouns(error, &program))?;
     let (mut command, mut matches) = (&program, &all);
     refuse_empty(command, matches)?;
@@ -42,6 +43,7 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Line, Erro
         (command, matches) = (verb, below);
         refuse_empty(command, matches)?;
     }
+    refuse_repeated(command, &arguments)?;
     let config = matches.try_get_one::<PathBuf>("config").ok().flatten();
     let of_environment = || std::env::var_os("SKEP_CONFIG").map(PathBuf::from);
     let intent = Intent {
@@ -87,6 +89,28 @@ fn refuse_ignored(command: &Command, matches: &ArgMatches, verb: &Command) -> Re
     };
     let message = format!("'{argument}' cannot be used before '{}'", verb.get_name());
     Err(verb.clone().error(ErrorKind::ArgumentConflict, message))
+}
+
+/// clap refuses a repeated option only on one side of a verb, and otherwise keeps its last value.
+fn refuse_repeated(command: &Command, arguments: &[OsString]) -> Result<(), Error> {
+    let words = arguments.iter().map(|word| word.to_string_lossy());
+    let words = Vec::from_iter(words.take_while(|word| word != "--"));
+    let is_repeated = |option: &&Arg| {
+        let names = words
+            .iter()
+            .filter_map(|word| word.strip_prefix("--")?.split('=').next());
+        option.is_global_set()
+            && matches!(option.get_action(), ArgAction::Set)
+            && names
+                .filter(|name| Some(*name) == option.get_long())
+                .count()
+                > 1
+    };
+    let Some(option) = command.get_arguments().find(is_repeated) else {
+        return Ok(());
+    };
+    let message = format!("the argument '{option}' cannot be used multiple times");
+    Err(command.clone().error(ErrorKind::ArgumentConflict, message))
 }
 
 fn refuse_empty(command: &Command, matches: &ArgMatches) -> Result<(), Error> {

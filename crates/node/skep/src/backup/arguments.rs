@@ -224,7 +224,7 @@ pub enum BackupCommand {
     /// Delete a backup.
     #[command(after_help = "Example:\n  skep backup delete 1")]
     Delete {
-        /// Id of the backup, or latest for the highest id on any timeline
+        /// Id of the backup, or latest for the highest id on any timeline, never a base backup
         #[arg(value_parser = stored_reference)]
         id: BackupReference,
         #[command(flatten)]

@@ -161,7 +161,13 @@ async fn delete(
     if let Backend::Store(store) = &backend {
         store.announce();
     }
-    let id = backend.find(id).await?;
+    let id = match id {
+        BackupReference::Id(id) => id,
+        // A repeated cleanup must not reach the base backups, on which restore points depend.
+        BackupReference::Latest => {
+            reference::highest(&backend.list().await?, |one| !one.backup_id.is_base())?
+        }
+    };
     let before = backend.status(id).await;
     let is_missing = before.is_ok_and(|report| report.has_state(BackupState::DoesNotExist));
     let is_allowed = match is_missing {

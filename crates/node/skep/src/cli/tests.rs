@@ -210,6 +210,19 @@ fn options_that_would_be_ignored_are_refused() {
 }
 
 #[test]
+fn an_option_is_not_repeated_across_its_verb() {
+    let error = parse("backup --address a delete 1 --address=b").err();
+    assert!(error.is_some_and(|it| it.to_string().contains("multiple times")));
+}
+
+#[test]
+fn a_relative_time_may_be_a_word_of_its_own() {
+    for line in ["instances --since -10m", "timers --due-before -10m"] {
+        assert!(parse(line).is_ok(), "{line}");
+    }
+}
+
+#[test]
 fn every_option_for_a_duration_takes_days() {
     for line in [
         "publish paid --ttl",

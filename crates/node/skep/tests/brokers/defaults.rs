@@ -58,6 +58,10 @@ fn a_store_alone_survives_a_total_loss() {
     let waiting = Running::spawn_until(place.command(SKEP).arg("broker"), "skep restore cluster");
     await_health(&place, "accept-empty");
     place.fails(&["deploy", "order.bpmn"]);
+    assert_eq!(
+        json(&place, "/actuator/cluster/verdict")["command"],
+        "skep restore cluster"
+    );
     let status = json(&place, "/actuator/backupRecovery").to_string();
     assert!(!status.contains("feature level"), "{status}");
     assert_eq!(waiting.stop(), Some(0));
@@ -115,7 +119,12 @@ fn restore_points_do_not_depend_on_the_restored_backup() {
     let broker = place.start();
     await_base(&place, "1-base1");
     let created = create(&place, 3);
-    place.skep(&["backup", "delete", "1", "--yes"]);
+    place.skep(&["backup", "delete", "latest", "--yes"]);
+    place.fails(&["backup", "delete", "latest", "--yes"]);
+    assert_eq!(
+        listed(&place, "/actuator/backups?all=true"),
+        r#"["0-base1","1-base1"]"#
+    );
     assert_eq!(broker.stop(), Some(0));
     place.lose_data();
     place.skep(&["restore", "offline"]);

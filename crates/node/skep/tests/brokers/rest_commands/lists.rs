@@ -83,6 +83,7 @@ fn an_unknown_verb_is_an_error() {
         assert_eq!(site.rows(&format!("{noun} list lsit")).0, 0);
     }
     site.refuses(&["instances", "stop", &key], 2, "'stop' is not a verb");
+    site.refuses(&["instances", &key, "cancel_all"], 2, "is not a verb");
     site.refuses(&["instances", &key, "cancel"], 2, "must directly follow");
     // A name that the cluster knows is a filter, even if nothing matches now.
     for line in [
