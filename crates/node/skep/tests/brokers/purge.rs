@@ -158,7 +158,7 @@ fn purge_needs_test_mode_and_leaves_backups_restorable() {
     for (query, sent, status) in [
         ("?dryRun=true", "", 202),
         ("?dry-run=true", "", 202),
-        ("?dryRun=true&dry-run=false", "", 202),
+        ("?dryRun=true&dry-run=false", "", 400),
         ("?dry_run=true", "", 400),
         ("?dryRun", "", 400),
         ("", r#"{"dryRun": true}"#, 400),
