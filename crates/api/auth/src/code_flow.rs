@@ -9,13 +9,12 @@
 //!   gets an access token with it, and caches that.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use blake3::Hash;
-use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
@@ -279,7 +278,7 @@ impl CodeFlow {
 
     /// The renewal by this token, which all who have it share; `None` if there are too many.
     fn renewal(&self, token: Hash) -> Option<Arc<Renewal>> {
-        let mut all = self.renewals.lock();
+        let mut all = self.renewals.lock().unwrap_or_else(PoisonError::into_inner);
         all.retain(|_, renewal| renewal.begun.elapsed() < RENEWAL_TIME);
         if let Some(known) = all.get(&token) {
             return Some(Arc::clone(known));

@@ -3,12 +3,11 @@
 //! **Invariant**: a source that fails keeps the keys that it last had.
 
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
 use jsonwebtoken::jwk::{Jwk, JwkSet};
-use parking_lot::RwLock;
 use serde::Deserialize;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
@@ -97,7 +96,7 @@ impl Keys {
     fn set(&self, readers: &[Reader]) {
         let sets = Vec::from_iter(readers.iter().filter_map(|it| it.keys.as_deref()));
         let keys = (!sets.is_empty()).then(|| sets.concat());
-        let mut known = self.known.write();
+        let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
         if *known != keys {
             *known = keys;
             self.generation.fetch_add(1, Ordering::Release);
@@ -107,13 +106,13 @@ impl Keys {
     /// Keys that may have signed a token: the one that it names, or all. `None` if no keys have
     /// been read yet.
     pub fn of(&self, id: Option<&str>) -> Option<Vec<Jwk>> {
-        let known = self.known.read();
+        let known = self.known.read().unwrap_or_else(PoisonError::into_inner);
         let fits = |key: &&Jwk| id.is_none() || key.common.key_id.as_deref() == id;
         Some(known.as_ref()?.iter().filter(fits).cloned().collect())
     }
 
     fn are_known(&self) -> bool {
-        let known = self.known.read();
+        let known = self.known.read().unwrap_or_else(PoisonError::into_inner);
         known.is_some()
     }
 }

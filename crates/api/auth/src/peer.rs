@@ -7,14 +7,13 @@
 //!   user cannot guess the passwords of others.
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use blake3::Hash;
 use constant_time_eq::constant_time_eq;
 use http::HeaderMap;
 use ipnet::IpNet;
-use parking_lot::{Mutex, MutexGuard};
 use quick_cache::sync::Cache;
 use skep_system::rate::{PerAddress, Rate};
 
@@ -60,7 +59,7 @@ impl Peer {
     }
 
     fn proved(&self) -> MutexGuard<'_, Option<Proved>> {
-        self.proved.lock()
+        self.proved.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether any request on this connection has been authenticated.

@@ -9,9 +9,8 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_dispatch::{Brokers, JobsAvailable, Leader};
 use skep_protocol::access::JobScope;
 use skep_protocol::{Name, NodeId, Tenant};
@@ -130,7 +129,8 @@ impl Line {
 
 impl Coverage {
     fn lines(&self) -> MutexGuard<'_, BTreeMap<LineKey, Line>> {
-        self.lines.lock()
+        // Every change leaves the map consistent.
+        self.lines.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Places a poll at the uncovered brokers, or else at the one with the fewest polls, but at no more

@@ -11,9 +11,8 @@ mod fetch;
 mod initial;
 
 use std::fmt;
-use std::sync::{Arc, Once, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError, Weak};
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_dispatch::Brokers;
 use skep_identity::{Checks, Directory, External, Initialization};
 use tokio::sync::watch;
@@ -200,7 +199,8 @@ impl DirectoryFeed {
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
-        self.known.lock()
+        // Every change leaves the value valid.
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

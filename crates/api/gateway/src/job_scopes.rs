@@ -4,9 +4,8 @@
 //! their marks at the brokers.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-use parking_lot::Mutex;
 use skep_protocol::Tenant;
 use skep_protocol::access::{IdSet, JobScope, Rights};
 
@@ -75,7 +74,7 @@ impl JobScopes {
             }
             return worker(JobScope::default());
         };
-        let lock = || self.0.lock();
+        let lock = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, scopes)) = lock().by_rights.get(&Arc::as_ptr(&rights).addr())
             && let Some(scope) = scopes.get(filter)
         {

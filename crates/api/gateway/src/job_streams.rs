@@ -17,10 +17,9 @@ pub use listing::StreamListing;
 
 use std::collections::{HashMap, VecDeque};
 use std::hash::BuildHasher;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
 use prost::Message as _;
 use skep_protocol::access::JobScope;
 use skep_protocol::values::{HeldJob, HeldStatus};
@@ -227,7 +226,8 @@ pub struct Joined {
 
 impl JobStreams {
     fn lock(&self) -> MutexGuard<'_, Registrations> {
-        self.0.lock()
+        // Every change leaves the map consistent, so a panic of another lock holder does no damage.
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Adds a client.

@@ -1,11 +1,10 @@
 //! The workers of this gateway that recently got no jobs of a process for lack of a permission.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
-use parking_lot::Mutex;
 use skep_identity::Principal;
 use skep_protocol::values::JobBatch;
 
@@ -45,7 +44,7 @@ impl SkippedWorkers {
         }
         self.activations.fetch_add(1, Ordering::Relaxed);
         let shortened = |name: &str| name.chars().take(SKIPPED_NAME_CHARS_MAX).collect();
-        let mut skips = self.skips.lock();
+        let mut skips = self.skips.lock().unwrap_or_else(PoisonError::into_inner);
         for process in &batch.skipped {
             let skip = Skip {
                 caller_id: principal.id.clone(),
@@ -70,7 +69,7 @@ impl SkippedWorkers {
 
     /// The recent entries, by caller.
     pub fn recent(&self) -> BTreeMap<Skip, Occurrences> {
-        let mut skips = self.skips.lock();
+        let mut skips = self.skips.lock().unwrap_or_else(PoisonError::into_inner);
         skips.retain(|_, seen| seen.last.elapsed().unwrap_or_default() < SKIPPED_WORKER_RETENTION);
         skips.clone()
     }

@@ -20,10 +20,8 @@ mod tests;
 mod worker;
 
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-
-use parking_lot::{Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 pub use skep_admin::ArchiveProgress;
 use skep_config::{BrokerConfig, ClusterConfig, ContinuousConfig};
@@ -335,7 +333,8 @@ impl Journals {
     }
 
     fn running(&self) -> MutexGuard<'_, Vec<Running>> {
-        self.running.lock()
+        // No code that can panic runs under the lock.
+        self.running.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -5,14 +5,13 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::future;
 use futures::stream::{self, BoxStream, StreamExt};
-use parking_lot::Mutex;
 
 pub use crate::conformance::conforms;
 use crate::ordered::{Listing, PAGE_OBJECTS};
@@ -98,7 +97,7 @@ impl FaultyBlobStore {
 
     /// Changes the plan and restarts the count.
     pub fn set_plan(&self, plan: Plan) {
-        *self.state.lock() = FaultState {
+        *lock(&self.state) = FaultState {
             plan,
             calls: 0,
             attempts: BTreeMap::new(),
@@ -107,11 +106,11 @@ impl FaultyBlobStore {
 
     /// Number of calls since the plan was set.
     pub fn calls(&self) -> u64 {
-        self.state.lock().calls
+        lock(&self.state).calls
     }
 
     fn next_fault(&self, op: Op, path: &str) -> Option<Fault> {
-        let mut state = self.state.lock();
+        let mut state = lock(&self.state);
         let number = state.calls;
         state.calls += 1;
         let attempts = state.attempts.entry((op, path.to_owned())).or_default();
@@ -266,12 +265,12 @@ impl RecordingBlobStore {
 
     /// The calls since the previous one of this method, in the order of their start.
     pub fn take_calls(&self) -> Vec<Call> {
-        std::mem::take(&mut self.calls.lock())
+        std::mem::take(&mut lock(&self.calls))
     }
 
     /// Number of bytes to write since the last [`Self::take_calls`].
     pub fn bytes_written(&self) -> u64 {
-        self.calls.lock().iter().map(|call| call.bytes).sum()
+        lock(&self.calls).iter().map(|call| call.bytes).sum()
     }
 
     fn note_pages(&self, prefix: &str, list: &dyn Fn() -> Listing) -> Listing {
@@ -287,7 +286,7 @@ impl RecordingBlobStore {
     }
 
     fn note(&self, op: Op, path: &str, bytes: usize) {
-        self.calls.lock().push(Call {
+        lock(&self.calls).push(Call {
             op,
             path: path.to_owned(),
             bytes: bytes as u64,
@@ -356,4 +355,8 @@ impl BlobStore for RecordingBlobStore {
     fn deletes(&self) -> bool {
         self.inner.deletes()
     }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

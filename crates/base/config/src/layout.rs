@@ -1,8 +1,6 @@
 //! The layout in effect. It begins as the configured one, and then follows the cluster record.
 
-use std::sync::Arc;
-
-use parking_lot::RwLock;
+use std::sync::{Arc, PoisonError, RwLock};
 
 pub use skep_admin::layout::Layout;
 
@@ -16,10 +14,11 @@ impl CurrentLayout {
     }
 
     pub fn get(&self) -> Arc<Layout> {
-        Arc::clone(&self.0.read())
+        // The value is always replaced as a whole.
+        Arc::clone(&self.0.read().unwrap_or_else(PoisonError::into_inner))
     }
 
     pub fn set(&self, layout: Layout) {
-        *self.0.write() = Arc::new(layout);
+        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(layout);
     }
 }

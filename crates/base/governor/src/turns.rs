@@ -6,10 +6,9 @@
 //! cannot be interrupted costs a longer pause, and not more of the processors.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
-
-use parking_lot::{Mutex, MutexGuard};
 
 use crate::awaited::Need;
 use crate::limits::{SHARE_AWAITED_MIN, SLEEP_MAX};
@@ -109,7 +108,8 @@ impl Turns {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock()
+        // Every change leaves the state valid.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether there are commands, which limit background work.

@@ -3,9 +3,8 @@
 //! Each comparison ties the cluster's time to the monotonic clock. So a system clock that is wrong,
 //! or that jumps between two comparisons, is replaced at once.
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
-
-use parking_lot::{Mutex, MutexGuard};
 
 use crate::clock::now_ms;
 
@@ -62,7 +61,7 @@ impl Default for ClusterClock {
 
 impl ClusterClock {
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock()
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn elapsed_ms(&self) -> i64 {

@@ -1,10 +1,9 @@
 //! Handshake slots: silent connections cannot block others.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout_at};
 
@@ -34,7 +33,8 @@ struct Held {
 
 impl Held {
     fn take(&self) -> Option<OwnedSemaphorePermit> {
-        let mut permit = self.permit.lock();
+        // No code that can panic runs under the lock.
+        let mut permit = self.permit.lock().unwrap_or_else(PoisonError::into_inner);
         permit.take()
     }
 }

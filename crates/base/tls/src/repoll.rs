@@ -5,10 +5,8 @@
 
 use std::future::poll_fn;
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Wake, Waker};
-
-use parking_lot::{Mutex, MutexGuard};
 
 /// Polls in a row, after which other tasks get their turn. A request and its answer need three.
 const POLLS_MAX: usize = 8;
@@ -23,7 +21,8 @@ struct Relay(Mutex<State>);
 
 impl Relay {
     fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock()
+        // No code that can panic runs under the lock.
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

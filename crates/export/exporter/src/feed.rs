@@ -2,9 +2,9 @@
 //!
 //! **Invariant**: commits wake the exporter at most once for each wait, and only if it asked for it.
 
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use parking_lot::{Condvar, Mutex, MutexGuard};
 use skep_protocol::Index;
 
 /// Whether records are exported.
@@ -196,7 +196,8 @@ impl Feed {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock()
+        // No code that can panic runs under the lock.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Waits until the exporters are to stop, and returns whether they are within this time.
@@ -227,10 +228,16 @@ impl Feed {
                 return state.told;
             }
             state.wake_at = wake_at.or(state.wake_at);
-            match left {
-                None => self.changed.wait(&mut state),
-                Some(left) => _ = self.changed.wait_for(&mut state, left),
-            }
+            state = match left {
+                None => self
+                    .changed
+                    .wait(state)
+                    .unwrap_or_else(PoisonError::into_inner),
+                Some(left) => {
+                    let waited = self.changed.wait_timeout(state, left);
+                    waited.unwrap_or_else(PoisonError::into_inner).0
+                }
+            };
         }
     }
 }

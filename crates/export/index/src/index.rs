@@ -1,10 +1,9 @@
 //! Answers questions about a partition.
 
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use parking_lot::{Condvar, Mutex};
 use skep_governor::Hurry;
 use skep_protocol::Position;
 use skep_query::{Answer, Entity, Question, TombstoneColumn};
@@ -183,13 +182,14 @@ struct Turn<'a>(&'a Turns);
 
 impl Turns {
     fn wait(&self, until: Instant) -> Result<Turn<'_>, IndexError> {
-        let mut running = self.running.lock();
+        let mut running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
         while *running >= SEARCHES {
             let left = until.saturating_duration_since(Instant::now());
             if left.is_zero() {
                 return Err(IndexError::TooSlow);
             }
-            self.ended.wait_for(&mut running, left);
+            let waited = self.ended.wait_timeout(running, left);
+            running = waited.unwrap_or_else(PoisonError::into_inner).0;
         }
         *running += 1;
         Ok(Turn(self))
@@ -198,7 +198,8 @@ impl Turns {
 
 impl Drop for Turn<'_> {
     fn drop(&mut self) {
-        *self.0.running.lock() -= 1;
+        let running = self.0.running.lock();
+        *running.unwrap_or_else(PoisonError::into_inner) -= 1;
         self.0.ended.notify_one();
     }
 }

@@ -8,10 +8,9 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use parking_lot::{Condvar, Mutex, MutexGuard};
 use skep_exporter::{Election, Mark};
 use skep_governor::{Awaited, work_for};
 use skep_protocol::{BatchHeader, Position};
@@ -104,7 +103,8 @@ impl State {
 impl Shared {
     /// The rows, for as long as nobody else needs them.
     pub fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock()
+        // After a panic, the exporter ends, and its status says so.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// All rows as they are now.
@@ -119,7 +119,10 @@ impl Shared {
         let mut state = self.lock();
         state.waiting += 1;
         let in_batch = |state: &mut State| state.boundary.is_none() && state.offered.is_none();
-        (self.batch_ended).wait_while_for(&mut state, in_batch, timeout);
+        let waited = self
+            .batch_ended
+            .wait_timeout_while(state, timeout, in_batch);
+        let mut state = waited.unwrap_or_else(PoisonError::into_inner).0;
         state.waiting -= 1;
         let offered = state.offered.take();
         Ok(state.changes()?.or(offered))

@@ -3,12 +3,11 @@
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::io;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use parking_lot::{Condvar, Mutex};
 use skep_governor::Kind;
 use tracing::warn;
 
@@ -32,15 +31,17 @@ pub struct Bell {
 impl Bell {
     /// Wakes the thread.
     pub fn ring(&self) {
-        *self.is_rung.lock() = true;
+        *self.is_rung.lock().unwrap_or_else(PoisonError::into_inner) = true;
         self.rung.notify_one();
     }
 
     /// Waits until somebody rings, or for some time.
     fn wait(&self, time: Duration) {
-        let mut is_rung = self.is_rung.lock();
-        (self.rung).wait_while_for(&mut is_rung, |is_rung| !*is_rung, time);
-        *is_rung = false;
+        let is_rung = self.is_rung.lock().unwrap_or_else(PoisonError::into_inner);
+        let waited = self
+            .rung
+            .wait_timeout_while(is_rung, time, |is_rung| !*is_rung);
+        *waited.unwrap_or_else(PoisonError::into_inner).0 = false;
     }
 }
 

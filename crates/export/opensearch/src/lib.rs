@@ -26,9 +26,7 @@ mod session;
 mod templates;
 mod verification;
 
-use std::sync::Arc;
-
-use parking_lot::Mutex;
+use std::sync::{Arc, Mutex, PoisonError};
 
 pub use error::SearchError;
 pub use exporter::SearchExporter;
@@ -71,7 +69,10 @@ impl SearchSink {
     /// Installs the policy and the templates once, and again if they are missing or the sink may
     /// have been emptied.
     fn prepare(&self, server: &mut Server, is_new: bool) -> Result<(), SearchError> {
-        let mut is_prepared = self.is_prepared.lock();
+        let mut is_prepared = self
+            .is_prepared
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         if is_new
             || !*is_prepared
             || templates::are_missing(server, &self.config, self.version)?

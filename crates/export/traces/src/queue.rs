@@ -5,11 +5,10 @@
 //! - Every span that is handed over is delivered, or counted for its exporter.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex, MutexGuard};
 use tracing::{info, warn};
 
 use crate::limits::{QUEUE_BYTES_MAX, REQUEST_BYTES_MAX};
@@ -68,7 +67,10 @@ impl Queue {
     /// Waits until the chunk with this number has left the queue, unless the collector is failing.
     pub fn await_delivery(&self, number: u64, limit: Duration) {
         let is_pending = |state: &mut State| state.finished < number && state.failure.is_none();
-        (self.changed).wait_while_for(&mut self.state(), is_pending, limit);
+        drop(
+            self.changed
+                .wait_timeout_while(self.state(), limit, is_pending),
+        );
     }
 
     /// Why spans are being dropped or delayed, if they are.
@@ -81,8 +83,8 @@ impl Queue {
     /// Waits for the chunks of the next request; `None` once the queue is closed.
     pub fn take(&self) -> Option<Vec<Chunk>> {
         let is_idle = |state: &mut State| state.waiting.is_empty() && !state.is_closed;
-        let mut state = self.state();
-        self.changed.wait_while(&mut state, is_idle);
+        let state = self.changed.wait_while(self.state(), is_idle);
+        let mut state = state.unwrap_or_else(PoisonError::into_inner);
         let mut bytes = 0;
         let fitting = state.waiting.iter().take_while(|chunk| {
             bytes += chunk.bytes.len();
@@ -121,9 +123,8 @@ impl Queue {
     /// Waits before another attempt. Returns false if the queue is closed.
     pub fn pause(&self, time: Duration) -> bool {
         let is_open = |state: &mut State| !state.is_closed;
-        let mut state = self.state();
-        self.changed.wait_while_for(&mut state, is_open, time);
-        !state.is_closed
+        let waited = self.changed.wait_timeout_while(self.state(), time, is_open);
+        !waited.unwrap_or_else(PoisonError::into_inner).0.is_closed
     }
 
     /// Ends the sender.
@@ -140,6 +141,7 @@ impl Queue {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock()
+        // No code that can panic runs under the lock.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

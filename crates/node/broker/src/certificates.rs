@@ -1,10 +1,9 @@
 //! The node's certificates: servers open them here, and they are reloaded when their files change.
 
 use std::fmt::{Debug, Error, Formatter};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_config::TlsConfig;
 use skep_system::shutdown;
 use skep_tls::{Identity, TlsError, Watched};
@@ -29,7 +28,7 @@ impl Debug for Certificates {
 
 impl Certificates {
     fn opened(&self) -> MutexGuard<'_, Vec<Arc<Watched>>> {
-        self.0.lock()
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The certificates of all servers that are open.

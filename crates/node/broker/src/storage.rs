@@ -1,8 +1,7 @@
 //! Opens the data directory and the backup store, in the order in which they depend on each other.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
-use parking_lot::Mutex;
 use skep_backup_service::store::{
     Continuity, StartingData, StoreOfBroker, activate, open_configured_store, timeline_name,
 };

@@ -16,12 +16,11 @@ mod watch;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
-use parking_lot::{Mutex, MutexGuard};
 use skep_admin::conditions::{Condition, Kind};
 use skep_admin::members::MemberStatus;
 use skep_admin::{Reply, RequestError};
@@ -146,7 +145,8 @@ impl Membership {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock()
+        // Every change leaves the value consistent.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn find_diverged_data(&self) {

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
-use parking_lot::Mutex;
 use skep_partition::{Event, Inbox, Inspection, Role};
 use skep_protocol::node_message::{ReplicaRole, ReplicaStatus};
 use skep_protocol::{Epoch, PartitionId};
@@ -114,7 +113,10 @@ impl Partition {
 
     /// Why the replica has failed, if it has.
     pub fn failure(&self) -> Option<String> {
-        self.failure.lock().clone()
+        self.failure
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 
     /// Runs `look` on the replica between two of its batches.
@@ -162,7 +164,7 @@ impl Partitions {
 
     /// For how long no replica of a partition has run here, given that none runs now.
     pub fn absent_for(&self, id: PartitionId) -> Duration {
-        let removed = self.removed.lock();
+        let removed = self.removed.lock().unwrap_or_else(PoisonError::into_inner);
         removed.get(&id).unwrap_or(&self.created).elapsed()
     }
 
@@ -208,7 +210,7 @@ impl Partitions {
             .send_modify(|all| *all = all.iter().filter(|one| one.id != id).cloned().collect());
         self.view.set_problem(id, None);
         self.view.remove_replica(id);
-        let mut removed = self.removed.lock();
+        let mut removed = self.removed.lock().unwrap_or_else(PoisonError::into_inner);
         removed.insert(id, Instant::now());
     }
 
@@ -263,7 +265,10 @@ impl Partitions {
     /// Marks a replica as failed. Only the first reason is kept, because it is the cause.
     pub fn set_failed(&self, id: PartitionId, reason: String) {
         if let Some(partition) = self.get(id) {
-            let mut failure = partition.failure.lock();
+            let mut failure = partition
+                .failure
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner);
             let reason = failure.get_or_insert(reason).clone();
             drop(failure);
             self.view.set_problem(id, Some(reason));

@@ -8,12 +8,11 @@ mod status;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
-use parking_lot::{Mutex, MutexGuard};
 use prost::Message as _;
 use skep_admin::layout::BROKERS_MAX;
 use skep_consumers::exporters::Exporters;
@@ -105,7 +104,8 @@ impl Peers {
     }
 
     fn refused(&self) -> MutexGuard<'_, BTreeMap<NodeId, [u8; 16]>> {
-        self.refused.lock()
+        // Every change leaves the value consistent.
+        self.refused.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Asks a broker what it knows about the cluster's partitions. `None` if it does not answer.

@@ -2,9 +2,9 @@
 
 use std::collections::HashMap;
 use std::convert::Infallible;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_dispatch::Withdrawal;
 use skep_protocol::NodeId;
 use tokio::sync::oneshot;
@@ -21,11 +21,12 @@ pub(crate) struct RemoteWaits {
 
 impl RemoteWaits {
     fn senders(&self) -> MutexGuard<'_, Senders> {
-        self.senders.lock()
+        // Every change leaves the map consistent.
+        self.senders.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn heard(&self) -> MutexGuard<'_, HashMap<NodeId, Instant>> {
-        self.heard.lock()
+        self.heard.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Notes that a request of a node has arrived.

@@ -1,12 +1,11 @@
 //! Sends requests and messages to the leader of a partition, on this node or another.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use parking_lot::{Mutex, MutexGuard};
 use skep_admin::introduction::{ApiKind, Introduction};
 use skep_dispatch::{
     BrokerError, BrokerInfo, Brokers, JobWaits, JobsAvailable, Queries, QueryError, Topology,
@@ -246,7 +245,7 @@ impl Router {
     }
 
     fn refusals(&self) -> MutexGuard<'_, HashMap<(PartitionId, usize), Instant>> {
-        self.refusals.lock()
+        self.refusals.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Sets the time of every partition to that of its leader's broker.

@@ -4,11 +4,10 @@
 //! highest epoch counts.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
-use parking_lot::{Mutex, MutexGuard, RwLock};
 use skep_config::Layout;
 use skep_dispatch::{BrokerInfo, Health, JobsAvailable, Leader, PartitionInfo, Role, Topology};
 use skep_protocol::node_message::{NodeStatus, ReplicaRole, ReplicaStatus, SiteRole};
@@ -136,7 +135,8 @@ impl ClusterView {
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
-        self.known.lock()
+        // Every change leaves the value consistent.
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Changes the view and updates the topology. The lock is held meanwhile, so that the topology
@@ -147,7 +147,10 @@ impl ClusterView {
         self.update_feature_levels(&mut known);
         known.site = known.reported_site().unwrap_or(known.site);
         let new = Arc::new(known.topology(self.own));
-        let mut topology = self.topology.write();
+        let mut topology = self
+            .topology
+            .write()
+            .unwrap_or_else(PoisonError::into_inner);
         let old = std::mem::replace(&mut *topology, Arc::clone(&new));
         drop(topology);
         drop(known);
@@ -388,7 +391,10 @@ impl ClusterView {
     }
 
     fn refused_peers(&self) -> MutexGuard<'_, BTreeMap<NodeId, (String, Instant)>> {
-        self.refused_peers.lock()
+        // Every change leaves the value consistent.
+        self.refused_peers
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Called when a node was rejected.
@@ -416,7 +422,10 @@ impl ClusterView {
     }
 
     fn own_problems(&self) -> MutexGuard<'_, BTreeMap<PartitionId, String>> {
-        self.own_problems.lock()
+        // Every change leaves the value consistent.
+        self.own_problems
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Why replicas of this node do not work, and why nodes were rejected recently: either they or
@@ -470,7 +479,10 @@ impl ClusterView {
 
     /// The current topology.
     pub fn topology(&self) -> Arc<Topology> {
-        self.topology.read().clone()
+        self.topology
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 
     /// The leader of a partition, if it is known.

@@ -13,10 +13,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{Sender, channel};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_backup_service::store::OwnedStore;
 use skep_config::{BrokerConfig, ClusterConfig, WhenBehind};
 use skep_data_dir::DataDir;
@@ -524,7 +523,7 @@ impl Exporters {
 
     /// The timeline that exported records name.
     pub fn timeline(&self) -> TimelineName {
-        *self.timeline.lock()
+        *self.timeline.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The backup store, if one is configured.
@@ -565,7 +564,8 @@ impl Exporters {
     }
 
     fn running(&self) -> MutexGuard<'_, Running> {
-        self.running.lock()
+        // No code that can panic runs under the lock.
+        self.running.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

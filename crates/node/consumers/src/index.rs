@@ -17,11 +17,10 @@ mod searchers;
 mod shown;
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use parking_lot::Mutex;
 use skep_config::{BrokerConfig, ExporterKind, IndexConfig, WhenBehind};
 use skep_data_dir::{DataDir, Places, given_index};
 use skep_dispatch::QueryError;
@@ -476,8 +475,9 @@ impl Indexes {
         &self.searchers.seen
     }
 
-    fn running(&self) -> parking_lot::MutexGuard<'_, Vec<Running>> {
-        self.running.lock()
+    fn running(&self) -> std::sync::MutexGuard<'_, Vec<Running>> {
+        // No code that can panic runs under the lock.
+        self.running.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

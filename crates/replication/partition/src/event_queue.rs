@@ -2,9 +2,8 @@
 //! Unlike the standard channel, it does not spin before it sleeps.
 
 use std::collections::VecDeque;
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-
-use parking_lot::{Condvar, Mutex, MutexGuard};
 
 /// How soon an item needs the receiver.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,7 +38,8 @@ impl<T> EventQueue<T> {
     }
 
     fn lock(&self) -> MutexGuard<'_, State<T>> {
-        self.state.lock()
+        // No code that can panic runs under the lock.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Queues an item; returns false and drops it if the queue is closed.
@@ -68,7 +68,8 @@ impl<T> EventQueue<T> {
         if state.items.is_empty() && !wait.is_zero() {
             state.wakes_for = Some(least);
             let sleeps = |state: &mut State<T>| state.wakes_for.is_some();
-            self.filled.wait_while_for(&mut state, sleeps, wait);
+            let woken = self.filled.wait_timeout_while(state, wait, sleeps);
+            state = woken.unwrap_or_else(PoisonError::into_inner).0;
             state.wakes_for = None;
         }
         state.items.pop_front()

@@ -9,9 +9,8 @@
 //! - Forgetting a mark is always safe: it costs one request that finds nothing.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_protocol::access::{JobScope, Rights};
 use skep_protocol::node_message::JobWait;
 use skep_protocol::values::JobBatch;
@@ -151,7 +150,8 @@ impl Table {
 
 impl JobWaiters {
     fn table(&self) -> MutexGuard<'_, Table> {
-        self.0.lock()
+        // Every change leaves the table consistent.
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Parks an activation, unless a partition may have jobs for it. Waiters are served in the order

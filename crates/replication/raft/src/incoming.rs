@@ -1,11 +1,10 @@
 //! Receives snapshots from the leader: fetches them in the background, and installs them at once.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use openraft::Raft;
 use openraft::async_runtime::WatchReceiver;
-use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -97,8 +96,9 @@ impl Incoming {
         *self.lock() = None;
     }
 
-    fn lock(&self) -> parking_lot::MutexGuard<'_, Option<Fetching>> {
-        self.0.lock()
+    fn lock(&self) -> std::sync::MutexGuard<'_, Option<Fetching>> {
+        // The value is always replaced as a whole.
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -14,15 +14,14 @@ use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::future::{Future, poll_fn};
 use std::panic::{AssertUnwindSafe, resume_unwind};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Wake, Waker};
 
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::BoxFuture;
 use futures::task::AtomicWaker;
-use parking_lot::{Mutex, MutexGuard};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
@@ -46,7 +45,8 @@ struct Task {
 
 impl Task {
     fn future(&self) -> MutexGuard<'_, Option<BoxFuture<'static, ()>>> {
-        self.future.lock()
+        // The future catches its own panics.
+        self.future.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn schedule(self: &Arc<Task>) {

@@ -5,8 +5,8 @@
 //! else to listen to, and whom a member without voting rights must ask.
 
 use std::collections::BTreeSet;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_protocol::quorum;
 
 use crate::log_store::LogStore;
@@ -32,7 +32,10 @@ impl Roster {
     }
 
     fn placement(&self) -> MutexGuard<'_, Vec<u64>> {
-        self.placement.lock()
+        // The value is always replaced as a whole.
+        self.placement
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn set_placement(&self, replicas: &[u64]) {

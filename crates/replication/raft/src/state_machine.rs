@@ -3,13 +3,12 @@
 //! state is durable.
 
 use std::io;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
-use parking_lot::Mutex;
 use skep_partition::consensus::{ConsensusEvent, ConsensusEvents};
 use skep_protocol::Index;
 
@@ -41,7 +40,7 @@ impl Progress {
         if let Some(id) = &meta.last_log_id {
             self.set_durable(id.index);
         }
-        let mut snapshot = self.snapshot.lock();
+        let mut snapshot = self.snapshot.lock().unwrap_or_else(PoisonError::into_inner);
         *snapshot = Some(meta);
     }
 
@@ -194,7 +193,11 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot>, io::Error> {
-        let snapshot = self.progress.snapshot.lock();
+        let snapshot = self
+            .progress
+            .snapshot
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         Ok(snapshot.clone().map(|meta| Snapshot {
             meta,
             snapshot: None,
@@ -235,7 +238,11 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
             last_log_id,
             last_membership: membership,
         };
-        let mut snapshot = self.progress.snapshot.lock();
+        let mut snapshot = self
+            .progress
+            .snapshot
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         *snapshot = Some(meta.clone());
         Ok(Snapshot {
             meta,

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
-use parking_lot::{RwLock, RwLockReadGuard};
 use skep_system::histogram::{Bounds, Histogram, Seen};
 use tokio::time::Instant;
 
@@ -75,7 +75,7 @@ impl RaftStats {
 
     /// Counts for these members from now on, voters first. Those that stay keep their figures.
     pub(crate) fn set_members(&self, members: impl Iterator<Item = u64>) {
-        let mut others = self.others.write();
+        let mut others = self.others.write().unwrap_or_else(PoisonError::into_inner);
         let mut before: BTreeMap<u64, Sent> = others.drain(..).collect();
         for member in members.filter(|member| *member != self.own) {
             let sent = before.remove(&member).unwrap_or_else(|| Sent {
@@ -88,7 +88,8 @@ impl RaftStats {
     }
 
     fn others(&self) -> RwLockReadGuard<'_, Vec<(u64, Sent)>> {
-        self.others.read()
+        // No code that can panic runs under the lock.
+        self.others.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn count(&self, member: u64, count: impl FnOnce(&Sent)) {

@@ -37,12 +37,11 @@
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
-use parking_lot::{Mutex, MutexGuard};
 use skep_protocol::Index;
 use tokio::sync::Notify;
 use tokio::time::Instant;
@@ -216,7 +215,7 @@ impl VotingRights {
     }
 
     fn lock(&self) -> MutexGuard<'_, Required> {
-        self.required.lock()
+        self.required.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The entry that a candidate must have.

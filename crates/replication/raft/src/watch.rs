@@ -7,13 +7,12 @@
 //! - The value is locked before `turn`, and nobody is woken while a lock is held.
 
 use std::future::poll_fn;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 use std::task::{Poll, Waker};
 
 use openraft::async_runtime::watch::{RecvError, SendError};
 use openraft::async_runtime::{Watch, WatchReceiver, WatchSender};
 use openraft::{OptionalSend, OptionalSync};
-use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard};
 use smallvec::SmallVec;
 
 /// The implementation of openraft's watch channel.
@@ -39,11 +38,12 @@ type Waiting = SmallVec<[(u64, Waker); 4]>;
 
 impl<T> Shared<T> {
     fn turn(&self) -> MutexGuard<'_, Turn> {
-        self.turn.lock()
+        // No code that can panic runs under this lock.
+        self.turn.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn value(&self) -> RwLockReadGuard<'_, T> {
-        self.value.read()
+        self.value.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn receiver(self: &Arc<Self>, seen: Option<u64>) -> Receiver<T> {
@@ -159,7 +159,11 @@ impl<T: OptionalSend + OptionalSync> WatchSender<WakesInOrder, T> for Sender<T> 
     where
         F: FnOnce(&mut T) -> bool,
     {
-        let mut value = self.shared.value.write();
+        let mut value = self
+            .shared
+            .value
+            .write()
+            .unwrap_or_else(PoisonError::into_inner);
         if !modify(&mut value) {
             return false;
         }
@@ -277,7 +281,7 @@ mod tests {
                 let woken = Arc::clone(&woken);
                 tasks.push(tokio::spawn(async move {
                     while receiver.changed().await.is_ok() {
-                        woken.lock().push(number);
+                        woken.lock().unwrap().push(number);
                     }
                 }));
             }
@@ -290,7 +294,7 @@ mod tests {
                 task.await.unwrap();
             }
         });
-        let woken = woken.lock();
+        let woken = woken.lock().unwrap();
         assert_eq!(*woken, [0, 1, 2, 3, 4, 5, 6, 7].repeat(3));
     }
 

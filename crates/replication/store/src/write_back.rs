@@ -11,11 +11,10 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use parking_lot::{Condvar, Mutex, MutexGuard};
 use skep_governor::{Awaited, Kind, work_for};
 use skep_state::{FlushTicket, StateError, Store};
 use skep_system::backoff::Backoff;
@@ -185,7 +184,8 @@ impl Drop for WriteBack {
 
 impl Shared {
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock()
+        // No user code runs under the lock, and the state is valid at every moment.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn write_all(&self) {
@@ -224,10 +224,19 @@ impl Shared {
                 return None;
             }
             let soonest = state.lanes.iter().filter_map(|lane| lane.not_before).min();
-            match soonest {
-                Some(time) => _ = self.write.wait_until(&mut state, time),
-                None => self.write.wait(&mut state),
-            }
+            state = match soonest {
+                Some(time) => {
+                    let pause = time.saturating_duration_since(now);
+                    self.write
+                        .wait_timeout(state, pause)
+                        .unwrap_or_else(PoisonError::into_inner)
+                        .0
+                }
+                None => self
+                    .write
+                    .wait(state)
+                    .unwrap_or_else(PoisonError::into_inner),
+            };
         }
     }
 
@@ -284,7 +293,10 @@ impl Shared {
             if let Some(store) = state.due.pop_front() {
                 return Some(store);
             }
-            self.compact.wait(&mut state);
+            state = self
+                .compact
+                .wait(state)
+                .unwrap_or_else(PoisonError::into_inner);
         }
     }
 }

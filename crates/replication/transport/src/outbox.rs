@@ -6,10 +6,10 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
 use futures::task::AtomicWaker;
-use parking_lot::{Mutex, MutexGuard};
 
 use crate::frame::{Channel, Frame, Kind};
 use crate::limits::{OUTBOX_BYTES_MAX, OUTBOX_FRAMES_MAX, WRITE_STEP};
@@ -54,7 +54,8 @@ pub(crate) enum Refused {
 
 impl Outbox {
     fn queues(&self) -> MutexGuard<'_, Queues> {
-        self.queues.lock()
+        // No code that can panic runs under the lock.
+        self.queues.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Queues a frame, unless too much waits on its channel.

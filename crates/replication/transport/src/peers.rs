@@ -1,10 +1,9 @@
 //! The connected nodes, with at most one connection each.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_protocol::NodeId;
 use tokio::sync::Notify;
 
@@ -49,11 +48,13 @@ impl Peers {
     }
 
     fn connected(&self) -> MutexGuard<'_, BTreeMap<NodeId, Arc<Connection>>> {
-        self.connected.lock()
+        self.connected
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn breaks(&self) -> MutexGuard<'_, Breaks> {
-        self.breaks.lock()
+        self.breaks.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn get(&self, node: NodeId) -> Option<Arc<Connection>> {
@@ -63,7 +64,7 @@ impl Peers {
     /// Closes the connection to a node, and remembers its process.
     pub fn expel(&self, node: NodeId, reason: String) {
         if let Some(connection) = self.get(node) {
-            let mut expelled = self.expelled.lock();
+            let mut expelled = self.expelled.lock().unwrap_or_else(PoisonError::into_inner);
             expelled.insert(node, (connection.peer.life, reason));
             connection.close();
         }
@@ -71,7 +72,7 @@ impl Peers {
 
     /// Why this process was expelled, if it was.
     pub fn expulsion(&self, peer: &Identity) -> Option<String> {
-        let expelled = self.expelled.lock();
+        let expelled = self.expelled.lock().unwrap_or_else(PoisonError::into_inner);
         let (life, reason) = expelled.get(&peer.node)?;
         (*life == peer.life).then(|| reason.clone())
     }
@@ -79,7 +80,7 @@ impl Peers {
     /// Only a member has connections.
     pub fn set_presence(&self, new: Presence) {
         let connected = self.connected();
-        let mut presence = self.presence.lock();
+        let mut presence = self.presence.lock().unwrap_or_else(PoisonError::into_inner);
         if *presence != Presence::Withdrawn {
             *presence = new;
         }
@@ -89,7 +90,7 @@ impl Peers {
     }
 
     pub fn presence(&self) -> Presence {
-        *self.presence.lock()
+        *self.presence.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether a broker at another address is connected under the id of `peer`.

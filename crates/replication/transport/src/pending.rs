@@ -2,9 +2,9 @@
 //! slow requests on one channel do not block new ones on another.
 
 use std::collections::HashMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::oneshot;
 
 use crate::frame::Channel;
@@ -41,7 +41,8 @@ pub(crate) struct Waiting {
 
 impl Pending {
     fn table(&self) -> MutexGuard<'_, Table> {
-        self.0.lock()
+        // No code that can panic runs under the lock.
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Registers a request, unless too many of the channel are waiting.

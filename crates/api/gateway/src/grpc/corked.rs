@@ -5,10 +5,9 @@
 
 use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 
-use parking_lot::{Mutex, MutexGuard};
 use tokio::io::{AsyncRead, AsyncWrite, BufWriter, ReadBuf};
 
 use crate::limits::WRITE_BUFFER_BYTES;
@@ -34,7 +33,8 @@ impl<S: AsyncWrite + Unpin> Corked<S> {
     }
 
     fn stream(&self) -> MutexGuard<'_, BufWriter<S>> {
-        self.0.lock()
+        // A panic under the lock ends the only task that uses it.
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,8 +1,7 @@
 //! The job streams of a node, as `/actuator/jobstreams` shows them.
 
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::JobStreams;
@@ -15,7 +14,7 @@ impl StreamListing {
     /// Creates the streams of a server, which are listed while it exists.
     pub(crate) fn add(&self) -> Arc<JobStreams> {
         let streams = Arc::default();
-        let mut all = self.0.lock();
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         all.retain(|one| one.strong_count() > 0);
         all.push(Arc::downgrade(&streams));
         streams
@@ -23,7 +22,7 @@ impl StreamListing {
 
     /// Each registration with its clients, which are connected to the node `receiver`.
     pub fn list(&self, receiver: &str) -> Vec<Value> {
-        let all = self.0.lock();
+        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let (mut found, mut numbers) = (Vec::new(), 1_u64..);
         for streams in all.iter().filter_map(Weak::upgrade) {
             for (registration, clients) in &streams.lock().open {

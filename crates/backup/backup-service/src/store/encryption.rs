@@ -1,5 +1,6 @@
 //! Monitors the encryption of a broker's store, which other processes can change at any time.
 
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use skep_blob::{BlobError, BlobErrorKind, refuse_plain_writes};
@@ -32,7 +33,11 @@ pub async fn watch_encryption(store: StoreOfBroker, allow_unencrypted: bool) {
             CHECK_INTERVAL
         };
         if let Some(problem) = problem {
-            let mut known = store.health.encryption.lock();
+            let mut known = store
+                .health
+                .encryption
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner);
             if problem.is_some() && *known != problem {
                 warn!(problem, "backup encryption needs attention");
             }

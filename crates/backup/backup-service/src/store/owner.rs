@@ -10,10 +10,9 @@ mod turns;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_admin::{Ownership, WriterStatus};
 use skep_backup::history::{History, Origin, Tips};
 use skep_backup::{BackupError, StoreOwner};
@@ -222,7 +221,7 @@ impl OwnedStore {
     }
 
     fn name_timeline(&self, number: u32, log: &str) {
-        let mut name = self.timeline.lock();
+        let mut name = self.timeline.lock().unwrap_or_else(PoisonError::into_inner);
         *name = timeline_name(number, log.as_bytes());
     }
 
@@ -363,7 +362,8 @@ impl OwnedStore {
     }
 
     fn outcome(&self) -> MutexGuard<'_, Option<Outcome>> {
-        self.outcome.lock()
+        // Every change leaves the value consistent.
+        self.outcome.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// What this broker may do, as far as it is known now.

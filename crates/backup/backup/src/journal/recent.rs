@@ -3,9 +3,8 @@
 
 use std::collections::VecDeque;
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_blob::BlobStore;
 
 use crate::error::BackupError;
@@ -39,7 +38,7 @@ impl fmt::Debug for RecentSegments {
 
 impl RecentSegments {
     fn entries(&self) -> MutexGuard<'_, Entries> {
-        self.0.lock()
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Like [`segment::read`].

@@ -12,10 +12,9 @@
 //! one or two.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::{StreamExt, TryStreamExt, stream};
-use parking_lot::Mutex;
 use skep_blob::{BlobError, BlobStore};
 use skep_governor::give_way;
 use tokio::sync::oneshot;
@@ -92,8 +91,11 @@ impl Listings {
         answered
     }
 
-    fn waiting(&self) -> parking_lot::MutexGuard<'_, Vec<Question>> {
-        self.0.waiting.lock()
+    fn waiting(&self) -> std::sync::MutexGuard<'_, Vec<Question>> {
+        self.0
+            .waiting
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,11 +1,10 @@
 //! What the broker does that was asked to take the cluster back: it leads all others.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::future::join_all;
 use jiff::Timestamp;
-use parking_lot::Mutex;
 use skep_admin::orders::{Order, Report};
 use skep_admin::{
     BrokerCheck, BrokerProgress, PartStage, Point, PreviousData, Reply, RequestError,
@@ -229,7 +228,7 @@ impl InPlace {
             }
             Err(error) => {
                 warn!(id = led.id, %error, "the in-place restore was aborted; nothing has changed");
-                let mut failure = led.ended.lock();
+                let mut failure = led.ended.lock().unwrap_or_else(PoisonError::into_inner);
                 *failure = Some(error.to_string());
             }
         }

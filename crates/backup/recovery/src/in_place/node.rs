@@ -1,8 +1,7 @@
 //! What a broker knows of the restores in place that it takes part in or leads.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_admin::orders::{FailedRestore, Order, Report};
 use skep_admin::{PartStage, Reply, RequestError, Selection};
 use skep_backup::Cancel;
@@ -47,7 +46,8 @@ pub enum BackTo {
 impl Led {
     /// Why it has ended without a switch, if it has.
     pub fn failure(&self) -> Option<String> {
-        self.ended.lock().clone()
+        let failure = self.ended.lock();
+        failure.unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Fails if it was given up.
@@ -89,7 +89,8 @@ impl InPlace {
 
     /// The last restore that it leads or has led.
     pub(super) fn led(&self) -> MutexGuard<'_, Option<Arc<Led>>> {
-        self.led.lock()
+        // Every change leaves the value consistent.
+        self.led.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Changes its part, unless it has left that attempt.

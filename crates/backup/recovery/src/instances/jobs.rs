@@ -6,10 +6,9 @@
 //! - Jobs are not durable. After a restart, the request is simply repeated.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use skep_admin::instances::{Failure, Mode, Report, Requester, Restoration, Selection};
 use skep_admin::{Reply, RequestError};
 use skep_query::Pattern;
@@ -50,6 +49,10 @@ pub struct Jobs {
     wait: Duration,
 }
 
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 impl Jobs {
     /// Answers come well within `request_timeout`.
     pub fn new(request_timeout: Duration) -> Jobs {
@@ -67,7 +70,7 @@ impl Jobs {
         requester: Option<Requester>,
     ) -> Reply<String> {
         check(&restorer, &selection).map_err(RequestError::Invalid)?;
-        let mut jobs = self.all.lock();
+        let mut jobs = locked(&self.all);
         if let Some(running) = jobs.iter().find(|job| job.state.has_changed().is_ok()) {
             return Err(RequestError::Conflict(format!(
                 "Restoration '{}' is still running on this broker. Try again when it has finished",
@@ -78,7 +81,7 @@ impl Jobs {
             let job = jobs
                 .iter()
                 .find(|job| job.id == *id && job.requester == requester);
-            job.and_then(|job| job.preview.lock().take())
+            job.and_then(|job| locked(&job.preview).take())
                 .ok_or_else(|| unknown(id))
         });
         let previewed = previewed.transpose()?;
@@ -108,7 +111,7 @@ impl Jobs {
             });
             drop((sender, restorer));
             sleep(JOB_KEPT).await;
-            kept.lock().take();
+            locked(&kept).take();
         });
         jobs.truncate(JOBS_KEPT_MAX - 1);
         jobs.push_front(Job {
@@ -126,9 +129,7 @@ impl Jobs {
         let is_wanted = |job: &&Job| {
             job.id == id && job.requester.as_ref() == requester && !job.task.is_finished()
         };
-        let state = self
-            .all
-            .lock()
+        let state = locked(&self.all)
             .iter()
             .find(is_wanted)
             .map(|job| job.state.clone());
@@ -184,6 +185,6 @@ async fn run(
         return plan.execute(restorer).await;
     }
     let report = plan.report();
-    *kept.lock() = (mode == Mode::Preview).then_some(plan);
+    *locked(kept) = (mode == Mode::Preview).then_some(plan);
     Ok(report)
 }

@@ -1,10 +1,9 @@
 //! The handle of a standby's data: its record, its current generation, and the order of changes.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use futures::future::BoxFuture;
-use parking_lot::Mutex;
 use skep_backup::history::Timeline;
 use skep_backup::journal::{Cursor, Moment, Step};
 use skep_backup::{BackupId, Cancel, PartitionId, RestorableBackup, RestoreError};
@@ -79,7 +78,7 @@ impl StandbyData {
             _held: held,
         });
         if let Some(found) = found {
-            *data.current.lock() = Arc::new(data.open_generation(&found)?);
+            *lock(&data.current) = Arc::new(data.open_generation(&found)?);
             data.open_identity()?;
             let shape = role::shape(config);
             if found.shape != shape {
@@ -100,12 +99,12 @@ impl StandbyData {
 
     /// Names the broker among the members of a promotion.
     pub fn token(&self) -> String {
-        self.record.lock().token.clone()
+        lock(&self.record).token.clone()
     }
 
     /// The primary's access checks, as far as they are known.
     pub fn protection(&self) -> u8 {
-        self.record.lock().protection
+        lock(&self.record).protection
     }
 
     /// Remembers the primary's access checks.
@@ -131,7 +130,7 @@ impl StandbyData {
     }
 
     pub(super) fn current(&self) -> Arc<Generation> {
-        Arc::clone(&self.current.lock())
+        Arc::clone(&lock(&self.current))
     }
 
     /// Changes the record durably, unless the role is changing. Returns its generation.
@@ -139,7 +138,7 @@ impl StandbyData {
         &self,
         change: impl FnOnce(&StandbyRecord) -> StandbyRecord,
     ) -> Result<u64, RestoreError> {
-        let mut record = self.record.lock();
+        let mut record = lock(&self.record);
         if record.change.is_some() {
             return Err(RestoreError::Internal(
                 "the standby's data is sealed".to_owned(),
@@ -157,7 +156,7 @@ impl StandbyData {
 
     /// Changes the record, at least in memory. The first load writes that of an empty directory.
     pub(super) fn remember(&self, change: impl FnOnce(&mut StandbyRecord)) {
-        let mut record = self.record.lock();
+        let mut record = lock(&self.record);
         let before = record.clone();
         change(&mut record);
         if *record != before
@@ -247,7 +246,7 @@ impl Data for StandbyData {
     }
 
     fn mismatch(&self) -> Option<(BackupId, String)> {
-        self.record.lock().mismatch.clone()
+        lock(&self.record).mismatch.clone()
     }
 
     fn release(&self, checkpoint: BackupId) {
@@ -299,4 +298,9 @@ impl Data for StandbyData {
 pub(super) fn partitions_of(config: &BrokerConfig) -> Vec<u32> {
     let all = 1..=config.partitions_count();
     all.filter(|id| is_kept(config, PartitionId(*id))).collect()
+}
+
+/// For values that are replaced whole.
+pub(super) fn lock<T>(value: &Mutex<T>) -> MutexGuard<'_, T> {
+    value.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,8 +1,7 @@
 //! The identity that a standby broker has read, and the one that it serves.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
-use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use skep_backup::document::Format;
 use skep_backup::history::Tail;

@@ -3,10 +3,8 @@
 //! Invariant: every write first confirms that its ring has not been retired, so a rotation takes
 //! effect at once and depends on no clock.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-
-use parking_lot::Mutex;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use super::cipher::DataKeyId;
 use super::keys::MasterKey;
@@ -35,11 +33,14 @@ impl KeyCache {
     }
 
     fn known(&self) -> Option<Arc<Unlocked>> {
-        self.known.lock().clone()
+        self.known
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 
     fn remember(&self, unlocked: Unlocked) -> Arc<Unlocked> {
-        let mut known = self.known.lock();
+        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(known.insert(Arc::new(unlocked)))
     }
 

@@ -2,9 +2,8 @@
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
+use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
-
-use parking_lot::Mutex;
 
 use crate::rate::Rate;
 
@@ -46,7 +45,8 @@ impl PerAddress {
 
     fn look(&self, address: IpAddr, now: Instant, taken: u64) -> bool {
         let now = now.saturating_duration_since(self.made).as_nanos() as u64;
-        let mut all = self.full_at.lock();
+        // No code that can panic runs under the lock.
+        let mut all = self.full_at.lock().unwrap_or_else(PoisonError::into_inner);
         let mut key = holder(address);
         if all.len() >= ADDRESSES_MAX && !all.contains_key(&key) {
             all.retain(|_, full_at| *full_at > now);

@@ -14,9 +14,8 @@ mod tail;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
-use parking_lot::Mutex;
 use skep_protocol::{Position, TimelineName};
 use tracing::warn;
 
@@ -303,7 +302,8 @@ impl Exporter for FileExporter {
     }
 
     fn export(&mut self, record: &Exported<'_>) -> Result<(), ExportError> {
-        let timeline = *self.options.timeline.lock();
+        let timeline = self.options.timeline.lock();
+        let timeline = *timeline.unwrap_or_else(PoisonError::into_inner);
         let timeline = self.timeline.unwrap_or(timeline);
         record.put_json(&mut self.lines, self.options.broker_version, timeline);
         self.lines.push(b'\n');

@@ -1,8 +1,7 @@
 //! Metrics of an embedded or standalone gateway, under Zeebe's names.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
-use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, NoLabelSet};
 use prometheus_client::metrics::MetricType;
@@ -217,7 +216,7 @@ impl GatewayMetrics {
     /// The text that Prometheus scrapes.
     pub fn render(&self, topology: &Topology, requests: &RequestStats) -> String {
         // The lock is held meanwhile, because some values are cleared and set again.
-        let registry = self.registry.lock();
+        let registry = self.registry.lock().unwrap_or_else(PoisonError::into_inner);
         self.topology.set(topology);
         self.requests.set(requests);
         exposition::text(&registry)

@@ -4,11 +4,10 @@
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use skep_backup::history::refresh_caches;
 use skep_backup::{
     BackupError, BackupId, Base, Cancel, ChunkIndex, IndexFiles, LogOfCheckpoint,
@@ -99,6 +98,11 @@ pub struct BackupParts {
     published: AtomicU64,
 }
 
+/// A thread that panics while it holds one of these locks leaves the value consistent.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 fn new_notes(settings: &BackupSettings) -> WriteNotes {
     let partitions = settings.cluster.layout().partition_count().max(1) as usize;
     WriteNotes::new(NOTED_KEYS_BYTES_MAX / partitions)
@@ -119,13 +123,13 @@ impl BackupParts {
 
     /// Keys were written without being recorded: the recorded ones are useless.
     pub fn forget(&self) {
-        *self.notes.lock() = new_notes(&self.settings);
+        *lock(&self.notes) = new_notes(&self.settings);
     }
 
     /// Records the keys of a flush.
     pub fn written(&self, ticket: &FlushTicket) {
         let content = ticket.keys().filter(|key| !is_bookkeeping(key));
-        self.notes.lock().written(ticket.meta(), content);
+        lock(&self.notes).written(ticket.meta(), content);
     }
 
     /// Starts a task, unless it is running already, and waits a moment for its end. A failure is
@@ -138,7 +142,7 @@ impl BackupParts {
         drop(timeout(NEWS_TIMEOUT, ends).await);
         let ended = state.borrow().clone();
         if matches!(ended, PartState::Failed(_)) {
-            let mut parts = self.parts.lock();
+            let mut parts = lock(&self.parts);
             // Another task may have replaced it meanwhile.
             if parts
                 .get(&id)
@@ -156,7 +160,7 @@ impl BackupParts {
         task: BackupTask,
     ) -> watch::Receiver<PartState> {
         let id = backup.checkpoint_id;
-        let mut parts = self.parts.lock();
+        let mut parts = lock(&self.parts);
         if self
             .generation
             .fetch_max(backup.generation, Ordering::Relaxed)
@@ -230,7 +234,7 @@ impl BackupParts {
         (cancel, hurry): (&Cancel, &Cancel),
     ) -> PartState {
         let id = BackupId::from(backup.checkpoint_id);
-        let base = self.notes.lock().begin(id, &backup.written_at());
+        let base = lock(&self.notes).begin(id, &backup.written_at());
         let content = Arc::new(SnapshotContent::of_backup(Arc::new(backup.view.clone())));
         let state = match task {
             BackupTask::Compare => {
@@ -250,7 +254,7 @@ impl BackupParts {
                 let identity = match self.partition_count(backup) {
                     Ok(count) => self.identity(backup, count),
                     Err(error) => {
-                        self.notes.lock().ended(id);
+                        lock(&self.notes).ended(id);
                         return PartState::Failed(error.to_string());
                     }
                 };
@@ -291,14 +295,14 @@ impl BackupParts {
         };
         // Once published, the uploaded content is the base of the next backup.
         if !matches!(state, PartState::Stored(_)) {
-            self.notes.lock().ended(id);
+            lock(&self.notes).ended(id);
         }
         state
     }
 
     /// Makes a backup the base of the next one, unless its generation has ended.
     fn completed(&self, generation: u64, id: BackupId, index: ChunkIndex) {
-        let mut notes = self.notes.lock();
+        let mut notes = lock(&self.notes);
         if generation == self.generation.load(Ordering::Relaxed) {
             notes.completed(id, index);
         }
@@ -336,7 +340,7 @@ impl BackupParts {
 
     async fn write_manifests(&self, id: CheckpointId) -> Result<(), PublishError> {
         let (draft, cancel, generation) = {
-            let parts = self.parts.lock();
+            let parts = lock(&self.parts);
             let part = parts.get(&id);
             let Some(part) = part else {
                 return Err(PublishError::Restarted);
@@ -394,9 +398,9 @@ impl BackupParts {
 
     /// The content of a checkpoint was released.
     pub fn give_up(&self, id: CheckpointId) {
-        if let Some(part) = self.parts.lock().remove(&id) {
+        if let Some(part) = lock(&self.parts).remove(&id) {
             part.cancel.cancel();
-            self.notes.lock().ended(BackupId::from(id));
+            lock(&self.notes).ended(BackupId::from(id));
         }
     }
 
@@ -543,7 +547,7 @@ mod tests {
             hurry: Cancel::new(),
             state,
         };
-        parts.parts.lock().insert(CheckpointId::new(7), part);
+        lock(&parts.parts).insert(CheckpointId::new(7), part);
         let mut comparing = parts.work(frozen(), BackupTask::Compare).boxed();
         assert!(futures::poll!(&mut comparing).is_pending());
         let stored = done(&parts, BackupTask::Store).await;
@@ -559,7 +563,7 @@ mod tests {
 
     impl Guard for Calls {
         fn admit(&self) -> BoxFuture<'_, skep_blob::Result<()>> {
-            self.0.lock().push(skep_governor::is_at_work());
+            lock(&self.0).push(skep_governor::is_at_work());
             Box::pin(async { Ok(()) })
         }
     }
@@ -571,7 +575,7 @@ mod tests {
         let parts = parts_in(Arc::new(GuardedStore::new(store, calls.clone())));
         done(&parts, BackupTask::Store).await;
         parts.publish(CheckpointId::new(7)).await.unwrap();
-        let calls = calls.0.lock();
+        let calls = lock(&calls.0);
         assert!(calls.len() > 5 && !calls.contains(&false), "{calls:?}");
     }
 

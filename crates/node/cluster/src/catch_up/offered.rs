@@ -3,11 +3,10 @@
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use parking_lot::{Mutex, MutexGuard};
 use skep_backup::ChunkHash;
 use skep_backup_service::content::SnapshotContent;
 use skep_index::given::remove;
@@ -52,7 +51,8 @@ impl OfferedSnapshot {
     }
 
     fn ready(&self) -> MutexGuard<'_, Ready> {
-        self.ready.lock()
+        // Every change leaves the value consistent.
+        self.ready.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Keeps a chunk for a later request.

@@ -211,10 +211,7 @@ impl FaultyLeader {
         let transfers = Arc::new(transfers);
         let ticket = u64::from(generation);
         let content = SnapshotContent::whole(store.snapshot().unwrap());
-        transfers
-            .outgoing
-            .lock()
-            .insert(ticket, Arc::new(OfferedSnapshot::new(content)));
+        lock(&transfers.outgoing).insert(ticket, Arc::new(OfferedSnapshot::new(content)));
         Arc::new(FaultyLeader {
             transfers,
             ticket,
@@ -227,7 +224,7 @@ impl FaultyLeader {
 
     /// The distinct hashes of the requested chunks.
     fn chunks_asked(&self) -> BTreeSet<Bytes> {
-        let asked = self.asked.lock();
+        let asked = lock(&self.asked);
         let hashes = asked.iter().filter_map(|question| match question {
             Question::Chunk(chunk) => Some(chunk.hash.clone()),
             _ => None,
@@ -237,7 +234,7 @@ impl FaultyLeader {
 
     async fn answer(&self, question: Bytes) -> Result<Bytes, RequestError> {
         let (number, asked) = {
-            let mut all = self.asked.lock();
+            let mut all = lock(&self.asked);
             all.push(Question::decode(question.clone()).unwrap());
             (all.len() - 1, all.last().unwrap().clone())
         };
@@ -245,7 +242,7 @@ impl FaultyLeader {
         match fate {
             Fate::NotSent => return Err(SendError::NotConnected(LEADER).into()),
             // As if the leader had dropped the frozen state.
-            Fate::Refused => drop(self.transfers.outgoing.lock().remove(&self.ticket)),
+            Fate::Refused => drop(lock(&self.transfers.outgoing).remove(&self.ticket)),
             _ => {}
         }
         let answer = serve::answer(&self.transfers, question).await;
@@ -309,7 +306,7 @@ async fn a_transfer_outlives_a_connection_that_is_lost_at_any_message() {
     let follower = Follower::new();
     let leader = FaultyLeader::new(&follower, 2, all_well);
     follower.bring_up(&leader).await;
-    let messages = leader.asked.lock().len();
+    let messages = lock(&leader.asked).len();
     let chunks = leader.chunks_asked().len();
     let lists = messages - chunks;
     assert!(chunks > 3 && lists > 1, "{chunks}, {lists}");
@@ -322,7 +319,7 @@ async fn a_transfer_outlives_a_connection_that_is_lost_at_any_message() {
             false => Fate::Answered,
         });
         follower.bring_up(&leader).await;
-        assert_eq!(leader.asked.lock().len(), messages + 1);
+        assert_eq!(lock(&leader.asked).len(), messages + 1);
         assert_eq!(leader.chunks_asked().len(), chunks);
     });
     join_all(transfers).await;
@@ -365,7 +362,7 @@ async fn new_leader_does_not_resend_received_chunks() {
         assert!(reason.contains("not offered any more"), "{reason}");
         let next = FaultyLeader::new(&follower, generation, all_well);
         follower.bring_up(&next).await;
-        let asked = next.asked.lock();
+        let asked = lock(&next.asked);
         let mut chunks = asked.iter().filter(|one| matches!(one, Question::Chunk(_)));
         assert_eq!(chunks.all(is_late), generation == 2);
     }
@@ -380,7 +377,7 @@ async fn full_disk_is_reported_and_the_transfer_resumes_afterwards() {
     assert!(reason.contains("free space on the disk"), "{reason}");
     let leader = FaultyLeader::new(&follower, 2, all_well);
     follower.bring_up(&leader).await;
-    let asked = leader.asked.lock();
+    let asked = lock(&leader.asked);
     let mut chunks = asked.iter().filter(|one| matches!(one, Question::Chunk(_)));
     assert!(chunks.all(is_late), "what had come is kept");
 }

@@ -2,9 +2,9 @@
 //! what it has acknowledged.
 
 use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_protocol::{NodeId, PartitionId};
 
 use crate::drain::wire::{Phase, Request};
@@ -44,7 +44,8 @@ impl State {
 
 impl Gate {
     fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock()
+        // Every change leaves the value consistent.
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether a partition accepts new commands.

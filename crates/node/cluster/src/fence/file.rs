@@ -1,10 +1,9 @@
 //! Keeps a broker's fence across restarts.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use skep_backup::RestoreError;
 use skep_data_dir::FenceRecord;
 use skep_protocol::Fence;
@@ -43,7 +42,8 @@ impl FenceFile {
 
     /// Records the broker's fence and returns it; `None` after a failure, which is logged.
     pub fn save(&self) -> Option<Fence> {
-        let mut saved = self.saved.lock();
+        // Every change leaves the value consistent.
+        let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
         let fence @ Fence {
             revision,
             is_lifted,

@@ -2,10 +2,9 @@
 
 use std::fs::File;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use skep_config::{BrokerConfig, ExporterKind, FileExporterConfig};
 use skep_data_dir::lock_within;
 use skep_exporter::file::{FileExporter, FileOptions};

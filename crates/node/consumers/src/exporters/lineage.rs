@@ -2,10 +2,9 @@
 
 use std::fmt::Display;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use parking_lot::Mutex;
 use skep_backup::history::{
     Ancestry, AncestryReader, Cause, Head, History, Recorded, hold_archive,
 };
@@ -92,7 +91,7 @@ impl StoreLineage {
     /// The recorded history; one request if it has not changed.
     pub(super) fn history(&self) -> Result<History, String> {
         let store = self.settled()?.0.unguarded();
-        let cached = || self.head.lock();
+        let cached = || self.head.lock().unwrap_or_else(PoisonError::into_inner);
         let known = cached().clone();
         let head = ask(&self.runtime, async move {
             if known.history.current().is_some() && !known.is_outdated(&*store).await? {
@@ -193,7 +192,7 @@ impl Lineage for StoreLineage {
         if self.store.is_some() {
             self.settled()?;
         }
-        Ok(*self.timeline.lock())
+        Ok(*self.timeline.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     fn admit(&self, kind: SinkKind) -> Result<u64, String> {
@@ -218,7 +217,11 @@ impl Lineage for StoreLineage {
                 return Err(Refusal::Superseded.to_string());
             }
         }
-        let id = self.timeline.lock().id;
+        let id = self
+            .timeline
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .id;
         Ok(self.unique(id, kind))
     }
 

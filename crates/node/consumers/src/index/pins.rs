@@ -5,11 +5,10 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use parking_lot::Mutex;
 use skep_backup::{FileCheck, IndexFile};
 use skep_exporter::{Mark, PositionFile};
 use skep_index::given::remove;
@@ -284,8 +283,9 @@ impl Pins {
         })
     }
 
-    fn failure(&self) -> parking_lot::MutexGuard<'_, Option<(CheckpointId, String)>> {
-        self.failure.lock()
+    fn failure(&self) -> std::sync::MutexGuard<'_, Option<(CheckpointId, String)>> {
+        // No code that can panic runs under the lock.
+        self.failure.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

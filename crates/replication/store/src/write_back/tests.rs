@@ -40,7 +40,7 @@ impl Read for FakeStore {
 
 impl Store for FakeStore {
     fn write(&self, writes: &mut StoreWrites<'_>, meta: &LocalMeta) -> Result<(), StateError> {
-        match self.outcomes.lock().pop_front() {
+        match self.outcomes.lock().unwrap().pop_front() {
             Some(error) => Err(error),
             None => self.memory.write(writes, meta),
         }
@@ -57,7 +57,7 @@ impl Store for FakeStore {
 
 impl Compact for FakeStore {
     fn compact(&self) -> Result<bool, StateError> {
-        let mut compactions = self.compactions.lock();
+        let mut compactions = self.compactions.lock().unwrap();
         *compactions += 1;
         self.compacted.notify_all();
         Ok(*compactions < 3)
@@ -148,7 +148,7 @@ fn damage_is_the_answer_to_all_layers_that_wait() {
     let (store, outcomes) = (FakeStore::refusing([full(), damaged()]), channel());
     let write_back = WriteBack::spawn().unwrap();
     // All are queued before the first one is refused.
-    let writes = store.outcomes.lock();
+    let writes = store.outcomes.lock().unwrap();
     submit(&write_back, &store, 3, &outcomes);
     drop(writes);
     for number in 1..=3 {
@@ -178,8 +178,8 @@ fn a_written_store_is_compacted_until_there_is_nothing_to_do() {
     let (store, outcomes) = (FakeStore::refusing([]), channel());
     let write_back = WriteBack::spawn().unwrap();
     submit(&write_back, &store, 1, &outcomes);
-    let mut compactions = store.compactions.lock();
+    let mut compactions = store.compactions.lock().unwrap();
     while *compactions < 3 {
-        store.compacted.wait(&mut compactions);
+        compactions = store.compacted.wait(compactions).unwrap();
     }
 }

@@ -3,10 +3,9 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use skep_log::testkit::{self, MemFiles};
 use skep_log::{Drive, GroupId, GroupLog, LogOptions, LogStatus, LogStore};
 use tokio::sync::Notify;
@@ -80,6 +79,10 @@ pub struct Disk {
     is_behind: bool,
     /// Whether the files were damaged; then errors are expected until the log is complete again.
     damaged: bool,
+}
+
+fn lock(condition: &Mutex<Condition>) -> MutexGuard<'_, Condition> {
+    condition.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Disk {
@@ -164,7 +167,7 @@ impl Disk {
             writing.abort();
             log.abandon();
         }
-        self.condition.lock().slow = false;
+        lock(&self.condition).slow = false;
     }
 
     /// Whether a sync has failed: the log then accepts nothing until it is opened again.
@@ -209,7 +212,7 @@ impl Disk {
             // A node does not start on a full disk until an operator frees space.
             return;
         }
-        self.condition.lock().slow = disk_fault == DiskFault::Slow;
+        lock(&self.condition).slow = disk_fault == DiskFault::Slow;
         self.files.set_faults(testkit::Faults {
             space_left: match disk_fault {
                 DiskFault::Full(bytes) => Some(bytes),
@@ -223,7 +226,7 @@ impl Disk {
     /// Ends all faults.
     pub fn calm(&mut self) {
         self.disk_fault(DiskFault::None);
-        self.condition.lock().slow_sync = 0;
+        lock(&self.condition).slow_sync = 0;
     }
 }
 
@@ -232,7 +235,7 @@ async fn write(log: LogStore, work: Arc<Notify>, condition: Arc<Mutex<Condition>
     loop {
         work.notified().await;
         loop {
-            let takes = condition.lock().sync_time();
+            let takes = lock(&condition).sync_time();
             sleep(takes).await;
             pauses.awake().await;
             if log.drive() {

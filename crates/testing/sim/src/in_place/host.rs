@@ -1,14 +1,13 @@
 //! The clock, peers and disk of a simulated broker. Each call becomes an event of the simulation.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Wake, Waker};
 use std::time::Duration;
 
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, Either, pending, select};
-use parking_lot::{Mutex, MutexGuard};
 use skep_admin::orders::{self, Order, Report};
 use skep_admin::{Estimate, Point, PreviousData, Reply, RequestError, Selection};
 use skep_backup::Cancel;
@@ -136,7 +135,7 @@ impl Process {
     }
 
     pub fn memory(&self) -> MutexGuard<'_, Memory> {
-        self.memory.lock()
+        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Acts on the simulation after a random delay.

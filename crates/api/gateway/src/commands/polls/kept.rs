@@ -7,9 +7,8 @@
 //! them and returns their jobs.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_protocol::values::JobBatch;
 use tokio::sync::Notify;
 use tokio::time::sleep;
@@ -52,7 +51,8 @@ fn for_any_number(wanted: &JobBatch) -> JobBatch {
 
 impl Kept {
     fn entries(&self) -> MutexGuard<'_, BTreeMap<WorkerKey, Entry>> {
-        self.entries.lock()
+        // Every change leaves the map consistent.
+        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn put(&self, worker: WorkerKey, wanted: &JobBatch, left: Left) {

@@ -1,5 +1,6 @@
 //! Reads the facts that `skep_ownership` decides on.
 
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use futures::future::OptionFuture;
@@ -225,7 +226,11 @@ impl OwnedStore {
         session: &WriterSession,
         written: Option<u64>,
     ) -> Result<Succession, BackupError> {
-        let known = || self.succession.lock();
+        let known = || {
+            self.succession
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+        };
         if let Some(revision) = written.filter(|_| known().0 != session.id) {
             let found = succession(&*self.store, &self.sessions.own, revision, session).await?;
             *known() = (session.id.clone(), found);

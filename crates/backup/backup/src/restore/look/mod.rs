@@ -9,11 +9,10 @@
 
 mod pairs;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::future::try_join_all;
-use parking_lot::Mutex;
 use skep_blob::BlobRef;
 
 pub use self::pairs::SortedPairs;
@@ -138,8 +137,8 @@ impl Look {
         Ok(wanted)
     }
 
-    fn kept(&self) -> parking_lot::MutexGuard<'_, Kept> {
-        self.kept.lock()
+    fn kept(&self) -> std::sync::MutexGuard<'_, Kept> {
+        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn fetch(&self, number: usize) -> Result<Arc<SortedPairs>, RestoreError> {

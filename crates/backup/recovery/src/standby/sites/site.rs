@@ -4,10 +4,9 @@
 mod promotion;
 mod switchover;
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_admin::layout::Layout;
 use skep_admin::standby::{ChangeOutcome, ChangeReport, RoleChange};
 use skep_admin::standby_steps::{Point, Report, Step};
@@ -117,7 +116,8 @@ impl Site {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock()
+        // Every change leaves the value consistent.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The role change that this broker runs, or its last failed one.

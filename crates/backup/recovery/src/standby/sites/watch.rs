@@ -7,10 +7,9 @@
 mod beat;
 mod poll;
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use parking_lot::{Mutex, MutexGuard};
 use skep_admin::standby::{ChangeOutcome, ChangeReport, SiteRole, StandbyStatus};
 use skep_admin::{Reply, RequestError};
 use skep_backup::history::{Cause, Head, History, Planner, Search, Timeline, other_part};
@@ -127,7 +126,8 @@ impl Watch {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock()
+        // Every change leaves the value consistent.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn view(&self) -> Option<(Arc<Head>, String)> {
