@@ -7,7 +7,7 @@ use std::time::Instant;
 use crate::common::cluster::Cluster;
 use crate::common::orders::{Created, Load, create, deploy, each_once};
 use crate::common::{PAUSE, Place, Running, TIMEOUT};
-use crate::continuous::{recorded, store_of};
+use crate::continuous::{KEEP_ALL, recorded, store_of};
 
 const PARTITIONS: u32 = 3;
 const COMPLETE: &str = "final archiving is complete";
@@ -16,6 +16,7 @@ const COMPLETE: &str = "final archiving is complete";
 fn started(replication_factor: u32, interval: &str) -> (Cluster, Vec<Running>) {
     let mut cluster = Cluster::new(3, PARTITIONS, replication_factor);
     cluster.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
+    cluster.set(KEEP_ALL[0], KEEP_ALL[1]);
     cluster.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUSINTERVAL", interval);
     cluster.set("ZEEBE_BROKER_DATA_BACKUP_CHECKPOINTINTERVAL", interval);
     let brokers = cluster.start();

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::common::cluster::{Cluster, await_ready};
 use crate::common::orders::{Load, create, deploy, each_once};
 use crate::common::{PAUSE, Place, Running, TIMEOUT, request};
-use crate::continuous::await_recorded;
+use crate::continuous::{KEEP_ALL, await_recorded};
 
 const HIGHEST: u64 = i64::MAX as u64;
 const TIMESTAMP: u64 = 1_769_817_600_000;
@@ -136,6 +136,7 @@ fn point_in_time_recovery_passes_through_resets() {
     let mut place = Place::new(2);
     let backup = "ZEEBE_BROKER_DATA_BACKUP";
     place.set(&format!("{backup}_CONTINUOUS"), "true");
+    place.set(KEEP_ALL[0], KEEP_ALL[1]);
     place.set(&format!("{backup}_CONTINUOUSINTERVAL"), "200ms");
     place.set(&format!("{backup}_CHECKPOINTINTERVAL"), "100ms");
     let broker = place.start();

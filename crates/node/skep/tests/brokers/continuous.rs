@@ -35,6 +35,10 @@ async fn newest(store: &BlobRef, partition_count: u32) -> Moment {
     found.await.unwrap()
 }
 
+/// A chosen retention. The default one takes a base backup for each timeline at a time that a test
+/// cannot foresee, and [`recorded`] lacks the keys from before the latest base.
+pub const KEEP_ALL: [&str; 2] = ["ZEEBE_BROKER_DATA_BACKUP_RETENTION_WINDOW", "none"];
+
 /// Keys of all records behind the backup, up to the latest moment.
 pub async fn recorded(store: &BlobRef, partitions: u32) -> BTreeSet<i64> {
     let moment = newest(store, partitions).await;
@@ -78,6 +82,7 @@ fn the_journal_has_what_was_acknowledged_whoever_leads() {
     let mut cluster = Cluster::new(3, PARTITIONS, 3);
     let backup = "ZEEBE_BROKER_DATA_BACKUP";
     cluster.set(&format!("{backup}_CONTINUOUS"), "true");
+    cluster.set(KEEP_ALL[0], KEEP_ALL[1]);
     cluster.set(&format!("{backup}_CONTINUOUSINTERVAL"), "200ms");
     cluster.set(&format!("{backup}_CHECKPOINTINTERVAL"), "100ms");
     let mut brokers: Vec<_> = cluster.start().into_iter().map(Some).collect();
@@ -140,6 +145,7 @@ fn continuous(partitions: u32) -> (Place, Running) {
     let mut place = Place::new(partitions);
     let backup = "ZEEBE_BROKER_DATA_BACKUP";
     place.set(&format!("{backup}_CONTINUOUS"), "true");
+    place.set(KEEP_ALL[0], KEEP_ALL[1]);
     place.set(&format!("{backup}_CONTINUOUSINTERVAL"), "200ms");
     place.set(&format!("{backup}_CHECKPOINTINTERVAL"), "100ms");
     let broker = place.start();

@@ -15,7 +15,7 @@ use tonic::transport::{Channel, Endpoint};
 use crate::common::cluster::Cluster;
 use crate::common::orders::Created;
 use crate::common::{PAUSE, Place, Running, TIMEOUT, request};
-use crate::continuous::await_recorded;
+use crate::continuous::{KEEP_ALL, await_recorded};
 
 /// Orders wait until they are paid, and are then shipped. A message `asked` has a sample shipped.
 const PROCESSES: &str = r#"<bpmn:definitions xmlns:bpmn="http://www.omg.org/spec/BPMN/20100524/MODEL" xmlns:zeebe="http://camunda.org/schema/zeebe/1.0" id="definitions" targetNamespace="test">
@@ -151,6 +151,7 @@ fn orders_go_on_after_a_restore_into_more_partitions() {
 fn a_moment_is_restored_into_more_partitions() {
     let mut place = Place::new(2);
     place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
+    place.set(KEEP_ALL[0], KEEP_ALL[1]);
     place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUSINTERVAL", "200ms");
     place.set("ZEEBE_BROKER_DATA_BACKUP_CHECKPOINTINTERVAL", "100ms");
     let port = place.serve_rest();
