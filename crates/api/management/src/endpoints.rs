@@ -354,8 +354,8 @@ pub(crate) const ROUTES: &[Route] = &[
     Route {
         path: "/actuator/cluster/verdict",
         rule: Rule::System,
-        endpoint: Some(Endpoint::Cluster),
-        forwarded_by: ForwardedBy::Gateways,
+        endpoint: Endpoint::Cluster,
+        is_forwarded: true,
         methods: || get(members::verdict),
     },
     Route {
