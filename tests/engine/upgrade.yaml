@@ -9,7 +9,7 @@
   steps:
     - {publish: placed, variables: {order: k}}
     - incidents: [p EXTRACT_VALUE_ERROR]
-    - upgrade: 5
+    - upgrade: 6
     - resolve: p
     - {publish: withdrawn, variables: {reason: late}}
     - jobs: [refund]
@@ -23,7 +23,7 @@
       overdue: start duration=PT1H nonInterrupting
   steps:
     - create: p
-    - upgrade: 5
+    - upgrade: 6
     - complete: check
     - clock: 1h
     - count: {TIMER CREATED: 1, late COMPLETED: 1}
@@ -36,7 +36,7 @@
   steps:
     - create: p
     - complete: pay
-    - upgrade: 5
+    - upgrade: 6
     - clock: 1h
     - complete: book
     - jobs: [ship]
@@ -50,7 +50,7 @@
     - {create: p, variables: {plan: R/PT1H}}
     - {set: p, variables: {plan: 7}}
     - clock: 1h
-    - upgrade: 5
+    - upgrade: 6
     - resolve: wait
     - {set: p, variables: {plan: R/PT1H}}
     - resolve: wait
@@ -60,7 +60,7 @@
 - rule: A run from before the upgrade is not repeated, and a cycle that has moved returns to its times.
   model: &payroll "monthly: start cycle=R/2030-12-25T06:00:00Z/P1M"
   steps:
-    - upgrade: 5
+    - upgrade: 6
     - deploy: {other.bpmn: *payroll}
     - count: {p COMPLETED: 1}
     - clock: 31d
@@ -71,7 +71,7 @@
   steps:
     - clock: 2031-02-01T00:00:00Z
     - clock: 2031-03-01T00:00:00Z
-    - upgrade: 5
+    - upgrade: 6
     - clock: 2031-03-29T00:00:00Z
     - records: {TIMER CREATED: {dueDate: $time:2031-04-30T06:00:00Z}}
 
@@ -83,7 +83,7 @@
     - {create: p, variables: &dated {plan: "R3/2031-01-06T01:00:00Z/PT1H"}}
     - {set: p, variables: {plan: 7}}
     - clock: 70m
-    - upgrade: 5
+    - upgrade: 6
     - {set: p, variables: *dated}
     - resolve: wait
     - count: {remind COMPLETED: 1}
@@ -93,7 +93,7 @@
   model: *payroll
   steps:
     - deploy: start
-    - upgrade: 5
+    - upgrade: 6
     - post: resources/$definition:p/deletion
     - count: {p COMPLETED: 1}
     - records: {TIMER CREATED: {dueDate: $time:2031-01-25T06:00:00Z}}
@@ -106,7 +106,7 @@
       withdrawn: start message=withdrawn key==mistyped
   steps:
     - publish: placed
-    - upgrade: 5
+    - upgrade: 6
     - deploy: "placed: start message=placed\nplaced -> ship"
     - {migrate: p, map: {pack: ship}}
     - resolve: p
