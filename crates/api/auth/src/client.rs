@@ -3,9 +3,9 @@
 //! **Absent on purpose**: sessions, and the checking of tokens.
 
 use std::fmt;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use antidote::Mutex;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -102,7 +102,7 @@ impl Client {
     }
 
     async fn discover(&self) -> Result<Endpoints, SignInError> {
-        let known = || self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = || self.known.lock();
         if let Some((read, endpoints)) = &*known()
             && read.elapsed() < DESCRIPTION_TIME
         {

@@ -9,9 +9,10 @@
 //!   gets an access token with it, and caches that.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use antidote::Mutex;
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use blake3::Hash;
@@ -278,7 +279,7 @@ impl CodeFlow {
 
     /// The renewal by this token, which all who have it share; `None` if there are too many.
     fn renewal(&self, token: Hash) -> Option<Arc<Renewal>> {
-        let mut all = self.renewals.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.renewals.lock();
         all.retain(|_, renewal| renewal.begun.elapsed() < RENEWAL_TIME);
         if let Some(known) = all.get(&token) {
             return Some(Arc::clone(known));

@@ -3,10 +3,11 @@
 //! **Invariant**: a source that fails keeps the keys that it last had.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
+use antidote::RwLock;
 use jsonwebtoken::jwk::{Jwk, JwkSet};
 use serde::Deserialize;
 use tokio::sync::{Notify, watch};
@@ -36,7 +37,6 @@ pub enum KeySource {
     File(PathBuf),
 }
 
-#[derive(Default)]
 pub(crate) struct Keys {
     /// `None` until the keys have been read.
     known: RwLock<Option<Vec<Jwk>>>,
@@ -45,6 +45,17 @@ pub(crate) struct Keys {
     /// Notified when a token names an unknown key.
     wanted: Notify,
     refreshed: watch::Sender<Option<Refresh>>,
+}
+
+impl Default for Keys {
+    fn default() -> Keys {
+        Keys {
+            known: RwLock::new(None),
+            generation: AtomicU64::default(),
+            wanted: Notify::new(),
+            refreshed: watch::Sender::default(),
+        }
+    }
 }
 
 /// A finished attempt to read all sources.
@@ -96,7 +107,7 @@ impl Keys {
     fn set(&self, readers: &[Reader]) {
         let sets = Vec::from_iter(readers.iter().filter_map(|it| it.keys.as_deref()));
         let keys = (!sets.is_empty()).then(|| sets.concat());
-        let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.known.write();
         if *known != keys {
             *known = keys;
             self.generation.fetch_add(1, Ordering::Release);
@@ -106,13 +117,13 @@ impl Keys {
     /// Keys that may have signed a token: the one that it names, or all. `None` if no keys have
     /// been read yet.
     pub fn of(&self, id: Option<&str>) -> Option<Vec<Jwk>> {
-        let known = self.known.read().unwrap_or_else(PoisonError::into_inner);
+        let known = self.known.read();
         let fits = |key: &&Jwk| id.is_none() || key.common.key_id.as_deref() == id;
         Some(known.as_ref()?.iter().filter(fits).cloned().collect())
     }
 
     fn are_known(&self) -> bool {
-        let known = self.known.read().unwrap_or_else(PoisonError::into_inner);
+        let known = self.known.read();
         known.is_some()
     }
 }

@@ -7,9 +7,10 @@
 //!   user cannot guess the passwords of others.
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
+use antidote::{Mutex, MutexGuard};
 use blake3::Hash;
 use constant_time_eq::constant_time_eq;
 use http::HeaderMap;
@@ -59,7 +60,7 @@ impl Peer {
     }
 
     fn proved(&self) -> MutexGuard<'_, Option<Proved>> {
-        self.proved.lock().unwrap_or_else(PoisonError::into_inner)
+        self.proved.lock()
     }
 
     /// Whether any request on this connection has been authenticated.

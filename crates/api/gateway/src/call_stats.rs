@@ -3,10 +3,11 @@
 
 use std::array::from_fn;
 use std::collections::BTreeMap;
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use axum::http::StatusCode;
+use antidote::Mutex;
 use skep_protocol::Tenant;
 use skep_system::histogram::{Bounds, Histogram, Seen};
 use tonic::Code;
@@ -157,10 +158,7 @@ impl CallStats {
     }
 
     pub(crate) fn count_rate_limited(&self, tenant: &Tenant) {
-        let mut counts = self
-            .rate_limited
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut counts = self.rate_limited.lock();
         if counts.len() > RATE_LIMITED_TENANTS_MAX {
             counts.clear();
         }
@@ -169,8 +167,7 @@ impl CallStats {
 
     /// The number of requests that each tenant's rate limit has refused.
     pub fn rate_limited(&self) -> BTreeMap<Tenant, u64> {
-        let counts = self.rate_limited.lock();
-        counts.unwrap_or_else(PoisonError::into_inner).clone()
+        self.rate_limited.lock().clone()
     }
 
     /// The number of activations that have skipped jobs for lack of a permission.

@@ -9,8 +9,9 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use antidote::{Mutex, MutexGuard};
 use skep_dispatch::{Brokers, JobsAvailable, Leader};
 use skep_protocol::access::JobScope;
 use skep_protocol::{Name, NodeId, Tenant};
@@ -129,8 +130,7 @@ impl Line {
 
 impl Coverage {
     fn lines(&self) -> MutexGuard<'_, BTreeMap<LineKey, Line>> {
-        // Every change leaves the map consistent.
-        self.lines.lock().unwrap_or_else(PoisonError::into_inner)
+        self.lines.lock()
     }
 
     /// Places a poll at the uncovered brokers, or else at the one with the fewest polls, but at no more

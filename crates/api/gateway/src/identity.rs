@@ -11,8 +11,9 @@ mod fetch;
 mod initial;
 
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError, Weak};
+use std::sync::{Arc, Once, Weak};
 
+use antidote::{Mutex, MutexGuard};
 use skep_dispatch::Brokers;
 use skep_identity::{Checks, Directory, External, Initialization};
 use tokio::sync::watch;
@@ -199,8 +200,7 @@ impl DirectoryFeed {
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
-        // Every change leaves the value valid.
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        self.known.lock()
     }
 }
 

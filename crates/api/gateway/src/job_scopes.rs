@@ -4,8 +4,9 @@
 //! their marks at the brokers.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
+use antidote::Mutex;
 use skep_protocol::Tenant;
 use skep_protocol::access::{IdSet, JobScope, Rights};
 
@@ -74,7 +75,7 @@ impl JobScopes {
             }
             return worker(JobScope::default());
         };
-        let lock = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let lock = || self.0.lock();
         if let Some((_, scopes)) = lock().by_rights.get(&Arc::as_ptr(&rights).addr())
             && let Some(scope) = scopes.get(filter)
         {

@@ -17,9 +17,10 @@ pub use listing::StreamListing;
 
 use std::collections::{HashMap, VecDeque};
 use std::hash::BuildHasher;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use prost::Message as _;
 use skep_protocol::access::JobScope;
 use skep_protocol::values::{HeldJob, HeldStatus};
@@ -226,8 +227,7 @@ pub struct Joined {
 
 impl JobStreams {
     fn lock(&self) -> MutexGuard<'_, Registrations> {
-        // Every change leaves the map consistent, so a panic of another lock holder does no damage.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Adds a client.

@@ -10,7 +10,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use antidote::Mutex;
 use skep_admin::pollers::{Poller, PollerReport};
 use skep_admin::{Admin, ReportPollers};
 use skep_dispatch::Brokers;

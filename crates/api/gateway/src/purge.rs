@@ -1,11 +1,11 @@
 //! Starts purges and reads their progress. The partitions complete a purge by themselves.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::future::try_join_all;
 use jiff::Timestamp;
+use antidote::Mutex;
 use skep_admin::{Admin, GetPurgeStatus, PurgeStatus, Reply, RequestError};
 use skep_dispatch::Brokers;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
@@ -128,11 +128,7 @@ pub struct LastPurge {
 impl LastPurge {
     /// Its id, or the last known one if the brokers do not answer.
     pub async fn get(&self, admin: &dyn Admin) -> Option<u64> {
-        let not_before = || {
-            self.not_before
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-        };
+        let not_before = || self.not_before.lock();
         if not_before().is_none_or(|time| time <= Instant::now()) {
             match timeout(TOPOLOGY_TIMEOUT, admin.call(GetPurgeStatus {})).await {
                 Ok(Ok(Some(status))) => self.completed.store(status.completed, Ordering::Relaxed),

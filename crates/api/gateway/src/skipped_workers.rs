@@ -1,10 +1,11 @@
 //! The workers of this gateway that recently got no jobs of a process for lack of a permission.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
+use antidote::Mutex;
 use skep_identity::Principal;
 use skep_protocol::values::JobBatch;
 
@@ -44,7 +45,7 @@ impl SkippedWorkers {
         }
         self.activations.fetch_add(1, Ordering::Relaxed);
         let shortened = |name: &str| name.chars().take(SKIPPED_NAME_CHARS_MAX).collect();
-        let mut skips = self.skips.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut skips = self.skips.lock();
         for process in &batch.skipped {
             let skip = Skip {
                 caller_id: principal.id.clone(),
@@ -69,7 +70,7 @@ impl SkippedWorkers {
 
     /// The recent entries, by caller.
     pub fn recent(&self) -> BTreeMap<Skip, Occurrences> {
-        let mut skips = self.skips.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut skips = self.skips.lock();
         skips.retain(|_, seen| seen.last.elapsed().unwrap_or_default() < SKIPPED_WORKER_RETENTION);
         skips.clone()
     }

@@ -20,8 +20,10 @@ mod tests;
 mod worker;
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use antidote::{Mutex, MutexGuard};
 
 pub use skep_admin::ArchiveProgress;
 use skep_config::{BrokerConfig, ClusterConfig, ContinuousConfig};
@@ -333,8 +335,7 @@ impl Journals {
     }
 
     fn running(&self) -> MutexGuard<'_, Vec<Running>> {
-        // No code that can panic runs under the lock.
-        self.running.lock().unwrap_or_else(PoisonError::into_inner)
+        self.running.lock()
     }
 }
 

@@ -13,12 +13,13 @@ mod peers;
 mod session;
 mod succession;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::StreamExt;
 use open::open_for_broker;
+use antidote::{Mutex, MutexGuard};
 use skep_backup::RetryPolicy;
 use skep_backup::history::refresh_caches;
 use skep_blob::{BlobRef, GuardedStore, probe, refuse_if_sealed};
@@ -138,11 +139,7 @@ pub struct StoreHealth {
 impl StoreHealth {
     /// The problem, in words for the operator.
     pub fn problem(&self) -> Option<String> {
-        let encryption = self
-            .encryption
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone();
+        let encryption = self.encryption.lock().clone();
         self.locked().clone().or(encryption)
     }
 
@@ -155,7 +152,7 @@ impl StoreHealth {
     }
 
     fn locked(&self) -> MutexGuard<'_, Option<String>> {
-        self.access.lock().unwrap_or_else(PoisonError::into_inner)
+        self.access.lock()
     }
 
     /// Updates the problem; returns whether it has changed.

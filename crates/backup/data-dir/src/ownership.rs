@@ -9,8 +9,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use antidote::{Mutex, MutexGuard};
 use skep_backup::RestoreError;
 use skep_config::BrokerConfig;
 use skep_record::Acceptor;
@@ -95,12 +95,11 @@ impl Ownership {
     }
 
     fn owner(&self) -> MutexGuard<'_, Owner> {
-        // Every change leaves the value consistent.
-        self.owner.lock().unwrap_or_else(PoisonError::into_inner)
+        self.owner.lock()
     }
 
     fn writing(&self) -> MutexGuard<'_, ()> {
-        self.writing.lock().unwrap_or_else(PoisonError::into_inner)
+        self.writing.lock()
     }
 
     /// The owner of a directory that gets all its data from the other brokers.

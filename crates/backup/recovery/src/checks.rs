@@ -6,9 +6,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::error::Error;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::Mutex;
 use futures::future::LocalBoxFuture;
 use skep_admin::checks::{Check, Kind};
 use skep_admin::{Backup, BackupState, Reply, RequestError};
@@ -97,7 +98,7 @@ impl Checks {
 
     /// The recent checks, newest first.
     pub fn list(&self) -> Vec<Check> {
-        locked(&self.recent).iter().cloned().collect()
+        self.recent.lock().iter().cloned().collect()
     }
 
     /// Starts a check, unless another is running.
@@ -111,7 +112,7 @@ impl Checks {
         let (id, rehearse) = (completed(backup)?, self.rehearse);
         let check = self.register(id, kind)?;
         let (config, cancel) = (Arc::clone(&self.config), Cancel::new());
-        *locked(&self.cancel) = cancel.clone();
+        *self.cancel.lock() = cancel.clone();
         // A rehearsal reads whole partitions with blocking calls.
         let work = spawn_blocking(move || {
             let work = async {
@@ -143,7 +144,7 @@ impl Checks {
                 "the check of a backup has ended"
             );
             shown.note_store_change();
-            if let Some(running) = locked(&recent).front_mut() {
+            if let Some(running) = recent.lock().front_mut() {
                 running.outcome = Some(outcome);
             }
         });
@@ -151,7 +152,7 @@ impl Checks {
     }
 
     fn register(&self, id: BackupId, kind: Kind) -> Reply<Check> {
-        let mut recent = locked(&self.recent);
+        let mut recent = self.recent.lock();
         if let Some(running) = recent.front().filter(|check| check.outcome.is_none()) {
             return Err(RequestError::Conflict(format!(
                 "Backup {} is being checked. Try again when that has finished",
@@ -173,7 +174,7 @@ impl Checks {
 
 impl Drop for Checks {
     fn drop(&mut self) {
-        locked(&self.cancel).cancel();
+        self.cancel.lock().cancel();
     }
 }
 
@@ -227,10 +228,6 @@ fn completed(backup: &Backup) -> Reply<BackupId> {
             state.as_str()
         ))),
     }
-}
-
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 struct NoProgress;

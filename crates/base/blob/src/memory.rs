@@ -5,12 +5,13 @@
 
 use std::collections::BTreeMap;
 use std::ops::{Bound, Range};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::{self, BoxStream, StreamExt};
+use antidote::{Mutex, MutexGuard};
 
 use crate::{BlobError, BlobErrorKind, BlobMeta, BlobStore, PutOutcome, Result, Version, path};
 
@@ -64,9 +65,7 @@ impl MemoryBlobStore {
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
-        // Every critical section leaves the map consistent, so the lock can still be used after a
-        // test thread has panicked.
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inner.lock()
     }
 
     fn stored(&self, path: &str) -> Result<Stored> {
@@ -160,7 +159,7 @@ impl BlobStore for MemoryBlobStore {
         let (inner, directory) = (Arc::clone(&self.inner), path::directory(prefix));
         let mut last = after.max(directory.as_str()).to_owned();
         let next = move || {
-            let inner = inner.lock().unwrap_or_else(PoisonError::into_inner);
+            let inner = inner.lock();
             let later = (Bound::Excluded(last.as_str()), Bound::Unbounded);
             let (path, stored) = inner.objects.range::<str, _>(later).next()?;
             last.clone_from(path);

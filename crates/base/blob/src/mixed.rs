@@ -7,10 +7,10 @@ mod record;
 mod survey;
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use antidote::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use crate::sealed::{SEALED, SETTING, any_sealed_object};
@@ -128,7 +128,7 @@ impl EncryptionGuard {
     }
 
     fn checked(&self) -> MutexGuard<'_, BTreeMap<String, Instant>> {
-        let mut checked = self.checked.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut checked = self.checked.lock();
         checked.retain(|_, at| at.elapsed() < CHECK_INTERVAL);
         checked
     }

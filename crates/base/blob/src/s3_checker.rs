@@ -11,10 +11,11 @@ mod rules;
 use std::io::{self, BufReader, Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 
+use antidote::Mutex;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
@@ -115,8 +116,7 @@ impl S3Checker {
 
     /// The violations since the last call; they no longer fail the test.
     pub fn take_violations(&self) -> Vec<String> {
-        let violations = self.shared.violations.lock();
-        std::mem::take(&mut violations.unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut self.shared.violations.lock())
     }
 }
 
@@ -197,10 +197,7 @@ impl Shared {
         let (method, target) = (request.method(), request.target());
         let text = format!("{method} {target}: {code}: {message} {details}");
         eprintln!("S3 checker: {text}");
-        let violations = self.violations.lock();
-        violations
-            .unwrap_or_else(PoisonError::into_inner)
-            .push(text);
+        self.violations.lock().push(text);
         let document = match method {
             "HEAD" => String::new(),
             _ => format!("<Error><Code>{code}</Code><Message>{message}</Message>{details}</Error>"),

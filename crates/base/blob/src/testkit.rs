@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::future;
 use futures::stream::{self, BoxStream, StreamExt};
+use antidote::Mutex;
 
 pub use crate::conformance::conforms;
 use crate::ordered::{Listing, PAGE_OBJECTS};
@@ -97,7 +98,7 @@ impl FaultyBlobStore {
 
     /// Changes the plan and restarts the count.
     pub fn set_plan(&self, plan: Plan) {
-        *lock(&self.state) = FaultState {
+        *self.state.lock() = FaultState {
             plan,
             calls: 0,
             attempts: BTreeMap::new(),
@@ -106,11 +107,11 @@ impl FaultyBlobStore {
 
     /// Number of calls since the plan was set.
     pub fn calls(&self) -> u64 {
-        lock(&self.state).calls
+        self.state.lock().calls
     }
 
     fn next_fault(&self, op: Op, path: &str) -> Option<Fault> {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         let number = state.calls;
         state.calls += 1;
         let attempts = state.attempts.entry((op, path.to_owned())).or_default();
@@ -265,12 +266,12 @@ impl RecordingBlobStore {
 
     /// The calls since the previous one of this method, in the order of their start.
     pub fn take_calls(&self) -> Vec<Call> {
-        std::mem::take(&mut lock(&self.calls))
+        std::mem::take(&mut self.calls.lock())
     }
 
     /// Number of bytes to write since the last [`Self::take_calls`].
     pub fn bytes_written(&self) -> u64 {
-        lock(&self.calls).iter().map(|call| call.bytes).sum()
+        self.calls.lock().iter().map(|call| call.bytes).sum()
     }
 
     fn note_pages(&self, prefix: &str, list: &dyn Fn() -> Listing) -> Listing {
@@ -286,7 +287,7 @@ impl RecordingBlobStore {
     }
 
     fn note(&self, op: Op, path: &str, bytes: usize) {
-        lock(&self.calls).push(Call {
+        self.calls.lock().push(Call {
             op,
             path: path.to_owned(),
             bytes: bytes as u64,
@@ -355,8 +356,4 @@ impl BlobStore for RecordingBlobStore {
     fn deletes(&self) -> bool {
         self.inner.deletes()
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,6 +1,8 @@
 //! The layout in effect. It begins as the configured one, and then follows the cluster record.
 
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
+
+use antidote::RwLock;
 
 pub use skep_admin::layout::Layout;
 
@@ -14,11 +16,10 @@ impl CurrentLayout {
     }
 
     pub fn get(&self) -> Arc<Layout> {
-        // The value is always replaced as a whole.
-        Arc::clone(&self.0.read().unwrap_or_else(PoisonError::into_inner))
+        Arc::clone(&self.0.read())
     }
 
     pub fn set(&self, layout: Layout) {
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(layout);
+        *self.0.write() = Arc::new(layout);
     }
 }

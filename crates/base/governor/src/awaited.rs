@@ -1,9 +1,11 @@
 //! Background work that others wait for: it does not wait for other background work, pauses for a
 //! while, and then no longer.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+use antidote::{Mutex, MutexGuard};
 
 use crate::limits::PATIENCE;
 
@@ -70,7 +72,7 @@ impl Awaited {
     }
 
     fn waits(&self) -> MutexGuard<'_, Option<(Instant, Duration)>> {
-        self.waits.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waits.lock()
     }
 
     /// How much the work is needed at that time.

@@ -6,9 +6,10 @@
 //! cannot be interrupted costs a longer pause, and not more of the processors.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
+
+use antidote::{Mutex, MutexGuard};
 
 use crate::awaited::Need;
 use crate::limits::{SHARE_AWAITED_MIN, SLEEP_MAX};
@@ -108,8 +109,7 @@ impl Turns {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        // Every change leaves the state valid.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Whether there are commands, which limit background work.

@@ -1,10 +1,12 @@
 //! The thread that limits background work while there are commands.
 
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle, available_parallelism};
 use std::time::Instant;
+
+use antidote::{Mutex, MutexGuard};
 
 use crate::activity::{Activity, Commands};
 use crate::felt::Threads;
@@ -28,7 +30,7 @@ static NODES: Mutex<Nodes> = Mutex::new(Nodes {
 });
 
 fn nodes() -> MutexGuard<'static, Nodes> {
-    NODES.lock().unwrap_or_else(PoisonError::into_inner)
+    NODES.lock()
 }
 
 static IS_DISABLED: AtomicBool = AtomicBool::new(false);

@@ -3,8 +3,9 @@
 //! Each comparison ties the cluster's time to the monotonic clock. So a system clock that is wrong,
 //! or that jumps between two comparisons, is replaced at once.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+use antidote::{Mutex, MutexGuard};
 
 use crate::clock::now_ms;
 
@@ -61,7 +62,7 @@ impl Default for ClusterClock {
 
 impl ClusterClock {
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     fn elapsed_ms(&self) -> i64 {

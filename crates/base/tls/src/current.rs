@@ -2,8 +2,8 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 
+use antidote::Mutex;
 use tracing::{info, warn};
 
 use crate::identity::{Identity, TlsError};
@@ -17,12 +17,12 @@ impl<T: Clone> Current<T> {
     }
 
     pub fn get(&self) -> T {
-        let current = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let current = self.0.lock();
         current.clone()
     }
 
     pub fn replace(&self, next: T) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = next;
+        *self.0.lock() = next;
     }
 }
 
@@ -70,7 +70,7 @@ impl Watched {
     /// Reads the files again if they have changed; blocking. If they are invalid, the old ones stay
     /// in use, and this is logged once.
     pub fn look(&self) {
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen = self.seen.lock();
         let found = self.identity.fingerprint();
         if found == *seen {
             return;

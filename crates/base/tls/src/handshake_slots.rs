@@ -1,9 +1,10 @@
 //! Handshake slots: silent connections cannot block others.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use antidote::Mutex;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout_at};
 
@@ -33,8 +34,7 @@ struct Held {
 
 impl Held {
     fn take(&self) -> Option<OwnedSemaphorePermit> {
-        // No code that can panic runs under the lock.
-        let mut permit = self.permit.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut permit = self.permit.lock();
         permit.take()
     }
 }

@@ -5,8 +5,10 @@
 
 use std::future::poll_fn;
 use std::pin::pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
+
+use antidote::{Mutex, MutexGuard};
 
 /// Polls in a row, after which other tasks get their turn. A request and its answer need three.
 const POLLS_MAX: usize = 8;
@@ -21,8 +23,7 @@ struct Relay(Mutex<State>);
 
 impl Relay {
     fn state(&self) -> MutexGuard<'_, State> {
-        // No code that can panic runs under the lock.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -4,9 +4,9 @@ mod checkpoint;
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use antidote::{Mutex, MutexGuard};
 use skep_protocol::{Index, Position, ValueType};
 
 use crate::checkpoint::CheckpointFile;
@@ -142,7 +142,7 @@ impl Status {
     }
 
     fn details(&self) -> MutexGuard<'_, Details> {
-        self.details.lock().unwrap_or_else(PoisonError::into_inner)
+        self.details.lock()
     }
 
     /// Counts records or rows that the sink got in a reduced form, or not at all.
@@ -242,26 +242,17 @@ impl Status {
 
     /// What will stop the exporter later, unless an operator acts.
     pub fn warning(&self) -> Option<String> {
-        self.warning
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.warning.lock().clone()
     }
 
     /// Sets that warning, and returns the previous one.
     pub fn set_warning(&self, warning: Option<String>) -> Option<String> {
-        std::mem::replace(
-            &mut self.warning.lock().unwrap_or_else(PoisonError::into_inner),
-            warning,
-        )
+        std::mem::replace(&mut self.warning.lock(), warning)
     }
 
     /// Why the exporter cannot continue for now, if it cannot.
     pub fn failure(&self) -> Option<String> {
-        self.failure
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.failure.lock().clone()
     }
 
     /// Counts a record: `behind` is the delay from writing to exporting it, or `None` if the filter
@@ -282,10 +273,7 @@ impl Status {
     /// Notes that a snapshot has replaced the replica's state: the log now starts after `progress`.
     pub fn log_begins_after(&self, progress: Progress) {
         self.inherit(progress.position);
-        let mut begins = self
-            .log_begins
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut begins = self.log_begins.lock();
         if begins.is_none_or(|known| known.next <= progress.next) {
             *begins = Some(progress);
         }
@@ -293,10 +281,7 @@ impl Status {
 
     /// Where the log begins, if that is after entry `next`.
     pub(crate) fn log_begins_beyond(&self, next: Index) -> Option<Progress> {
-        let begins = *self
-            .log_begins
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let begins = *self.log_begins.lock();
         begins.filter(|begins| begins.next > next)
     }
 
@@ -329,7 +314,7 @@ impl Status {
         } else if self.failure().is_some() {
             self.details().unconfirmed_since = None;
         }
-        let mut current = self.failure.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut current = self.failure.lock();
         std::mem::replace(&mut current, failure)
     }
 }

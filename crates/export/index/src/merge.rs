@@ -2,8 +2,9 @@
 
 mod table;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use antidote::Mutex;
 use skep_query::{Column, Entity};
 
 use crate::IndexError;
@@ -94,11 +95,7 @@ pub fn execute(
     choose: impl FnOnce(Vec<LivePart>) -> Result<Merge, IndexError>,
 ) -> Result<bool, IndexError> {
     // Work with a deadline must not wait for a thread of the lowest priority.
-    let _turn = shared
-        .deadline
-        .get()
-        .is_none()
-        .then(|| TURN.lock().unwrap_or_else(PoisonError::into_inner));
+    let _turn = shared.deadline.get().is_none().then(|| TURN.lock());
     let (parts, opened) = {
         let state = shared.lock();
         (state.rows.parts().clone(), state.opened)

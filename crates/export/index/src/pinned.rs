@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
+use antidote::Mutex;
 use skep_exporter::Mark;
 
 use crate::bytes::Bytes;
@@ -98,7 +98,7 @@ pub fn seal_pinned(
 ) -> Result<(), IndexError> {
     // Bounds memory, and keeps two attempts at one backup apart.
     static TURN: Mutex<()> = Mutex::new(());
-    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+    let _turn = TURN.lock();
     let (mark, manifest) = newest(directory)?;
     let (mut all, mut unsealed) = (0, 0);
     for part in &manifest.parts {

@@ -1,10 +1,11 @@
 //! What can be set.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use antidote::Mutex;
 use skep_config::{BrokerConfig, IndexConfig};
 use skep_system::cluster_clock::ClusterClock;
 use skep_system::disk;
@@ -53,7 +54,7 @@ pub struct Sizes(Mutex<BTreeMap<u32, u64>>);
 impl Sizes {
     /// Notes the size of one, and returns its fraction of all.
     pub fn set(&self, partition: u32, bytes: u64) -> f64 {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         all.insert(partition, bytes);
         bytes as f64 / all.values().sum::<u64>().max(1) as f64
     }

@@ -26,7 +26,9 @@ mod session;
 mod templates;
 mod verification;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use antidote::Mutex;
 
 pub use error::SearchError;
 pub use exporter::SearchExporter;
@@ -69,10 +71,7 @@ impl SearchSink {
     /// Installs the policy and the templates once, and again if they are missing or the sink may
     /// have been emptied.
     fn prepare(&self, server: &mut Server, is_new: bool) -> Result<(), SearchError> {
-        let mut is_prepared = self
-            .is_prepared
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut is_prepared = self.is_prepared.lock();
         if is_new
             || !*is_prepared
             || templates::are_missing(server, &self.config, self.version)?

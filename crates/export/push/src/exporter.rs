@@ -1,8 +1,9 @@
 //! Gathers the records of each stream, and sends them in batches that the sink accepts.
 
 use std::collections::HashSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use antidote::Mutex;
 use skep_exporter::Reduction;
 use skep_exporter::{ExportError, Exported, Exporter, Filter, Mark, with_reconnect};
 use skep_protocol::{Intent, Need, PartitionId, RecordType, TimelineName, ValueType};
@@ -204,10 +205,9 @@ impl Exporter for PushExporter {
         if self.streams.len() <= index {
             self.streams.resize_with(index + 1, Stream::default);
         }
-        let timeline = self.timeline.unwrap_or_else(|| {
-            let timeline = self.origin.timeline.lock();
-            *timeline.unwrap_or_else(PoisonError::into_inner)
-        });
+        let timeline = self
+            .timeline
+            .unwrap_or_else(|| *self.origin.timeline.lock());
         let stream = &mut self.streams[index];
         let start = stream.buffer.len();
         exported.put_json(&mut stream.buffer, self.origin.broker_version, timeline);

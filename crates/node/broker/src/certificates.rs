@@ -1,9 +1,10 @@
 //! The node's certificates: servers open them here, and they are reloaded when their files change.
 
 use std::fmt::{Debug, Error, Formatter};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use skep_config::TlsConfig;
 use skep_system::shutdown;
 use skep_tls::{Identity, TlsError, Watched};
@@ -28,7 +29,7 @@ impl Debug for Certificates {
 
 impl Certificates {
     fn opened(&self) -> MutexGuard<'_, Vec<Arc<Watched>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// The certificates of all servers that are open.

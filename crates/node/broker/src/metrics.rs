@@ -19,9 +19,10 @@ pub mod requests;
 pub mod timing;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError};
 
+use antidote::Mutex;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
@@ -137,7 +138,7 @@ impl Metrics {
     pub fn render(&self, router: &Router, log: &LogStats, exporters: &Exporters) -> String {
         let local = &router.local;
         // The lock is held meanwhile, because some values are cleared and set again.
-        let registry = self.registry.lock().unwrap_or_else(PoisonError::into_inner);
+        let registry = self.registry.lock();
         self.partitions.set(local);
         self.topology.set(&router.view.topology());
         self.feature_level.set(router.view.feature_level().0.into());
@@ -167,10 +168,7 @@ impl Metrics {
         }
         let (text, current) = (exposition::text(&registry), local.partitions.iter());
         let current = BTreeSet::from_iter(current.map(|one| one.id.0));
-        let mut shown = self
-            .shown_partitions
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut shown = self.shown_partitions.lock();
         shown.extend(&current);
         match *shown == current {
             true => text,

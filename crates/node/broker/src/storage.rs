@@ -1,7 +1,8 @@
 //! Opens the data directory and the backup store, in the order in which they depend on each other.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use antidote::Mutex;
 use skep_backup_service::store::{
     Continuity, StartingData, StoreOfBroker, activate, open_configured_store, timeline_name,
 };
@@ -45,7 +46,7 @@ impl Storage {
                 let name = timeline_name(activation.next_timeline, &activation.incarnation.0);
                 (
                     Arc::new(Continuity::new(data.path(), activation)),
-                    Arc::new(name.into()),
+                    Arc::new(antidote::Mutex::new(name)),
                 )
             }
         };

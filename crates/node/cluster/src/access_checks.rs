@@ -4,9 +4,9 @@
 //! **Invariant**: a node that has declared nothing on its connection counts as checking nothing.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use antidote::{Mutex, MutexGuard};
 use skep_config::{BrokerConfig, ChecksConfig};
 use skep_protocol::NodeId;
 use skep_protocol::values::check;
@@ -108,8 +108,7 @@ impl AccessChecks {
     }
 
     fn peers(&self) -> MutexGuard<'_, BTreeMap<NodeId, u8>> {
-        // Every change leaves the value consistent.
-        self.peers.lock().unwrap_or_else(PoisonError::into_inner)
+        self.peers.lock()
     }
 
     pub(crate) fn declaration(&self) -> Bytes {

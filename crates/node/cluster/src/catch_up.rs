@@ -26,8 +26,9 @@ pub mod turns;
 mod wire;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
+use antidote::Mutex;
 use skep_consumers::exporters::Exporters;
 use skep_consumers::index::pins::Pins;
 use skep_protocol::PartitionId;
@@ -83,21 +84,16 @@ impl Transfers {
         replica: Arc<dyn Replica>,
         pins: Option<Arc<Pins>>,
     ) {
-        lock(&self.here).insert(partition, Here { replica, pins });
+        self.here.lock().insert(partition, Here { replica, pins });
     }
 
     /// Forgets a replica that has stopped.
     pub fn unregister(&self, partition: PartitionId) {
-        lock(&self.here).remove(&partition);
+        self.here.lock().remove(&partition);
     }
 
     fn here(&self, partition: PartitionId) -> Result<Here, TransferError> {
-        let found = lock(&self.here).get(&partition).cloned();
+        let found = self.here.lock().get(&partition).cloned();
         found.ok_or(TransferError::NotHere(partition))
     }
-}
-
-/// The data behind these locks is valid at every moment.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,9 +1,10 @@
 //! Collects what a node's ports tell about each other.
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
 
+use antidote::Mutex;
 use skep_admin::introduction::{ApiKind, Introduction, Port};
 use skep_protocol::NodeId;
 use skep_system::clock::process_nonce;
@@ -21,7 +22,7 @@ pub struct Introducer {
 impl Introducer {
     /// Notes a port that was bound.
     pub fn add(&self, api: ApiKind, port: u16, tls: bool) {
-        let mut ports = self.ports.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut ports = self.ports.lock();
         ports.insert(api, Port { port, tls });
     }
 
@@ -31,7 +32,7 @@ impl Introducer {
     }
 
     pub(crate) fn hear(&self, broker: NodeId, cluster_id: Option<String>) {
-        let mut heard = self.heard.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut heard = self.heard.lock();
         match cluster_id {
             Some(id) => heard.insert(broker, id),
             None => heard.remove(&broker),
@@ -40,7 +41,7 @@ impl Introducer {
 
     /// The cluster id of these connected brokers. Others may return with another after a restore.
     pub(crate) fn heard_from(&self, brokers: &[NodeId]) -> Option<String> {
-        let heard = self.heard.lock().unwrap_or_else(PoisonError::into_inner);
+        let heard = self.heard.lock();
         brokers.iter().find_map(|node| heard.get(node)).cloned()
     }
 
@@ -48,7 +49,7 @@ impl Introducer {
         let is_drill = self.is_drill.load(Ordering::Relaxed);
         let hash = |id: &String| blake3::hash(format!("{id} {is_drill}").as_bytes());
         let cluster = cluster_id.as_ref().map(hash);
-        let ports = self.ports.lock().unwrap_or_else(PoisonError::into_inner);
+        let ports = self.ports.lock();
         Introduction {
             api,
             ports: ports.clone(),

@@ -16,11 +16,12 @@ mod watch;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
+use antidote::{Mutex, MutexGuard};
 use skep_admin::conditions::{Condition, Kind};
 use skep_admin::members::MemberStatus;
 use skep_admin::{Reply, RequestError};
@@ -145,8 +146,7 @@ impl Membership {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        // Every change leaves the value consistent.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     fn find_diverged_data(&self) {

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
+use antidote::Mutex;
 use skep_partition::{Event, Inbox, Inspection, Role};
 use skep_protocol::node_message::{ReplicaRole, ReplicaStatus};
 use skep_protocol::{Epoch, PartitionId};
@@ -113,10 +114,7 @@ impl Partition {
 
     /// Why the replica has failed, if it has.
     pub fn failure(&self) -> Option<String> {
-        self.failure
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.failure.lock().clone()
     }
 
     /// Runs `look` on the replica between two of its batches.
@@ -164,7 +162,7 @@ impl Partitions {
 
     /// For how long no replica of a partition has run here, given that none runs now.
     pub fn absent_for(&self, id: PartitionId) -> Duration {
-        let removed = self.removed.lock().unwrap_or_else(PoisonError::into_inner);
+        let removed = self.removed.lock();
         removed.get(&id).unwrap_or(&self.created).elapsed()
     }
 
@@ -210,7 +208,7 @@ impl Partitions {
             .send_modify(|all| *all = all.iter().filter(|one| one.id != id).cloned().collect());
         self.view.set_problem(id, None);
         self.view.remove_replica(id);
-        let mut removed = self.removed.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut removed = self.removed.lock();
         removed.insert(id, Instant::now());
     }
 
@@ -265,10 +263,7 @@ impl Partitions {
     /// Marks a replica as failed. Only the first reason is kept, because it is the cause.
     pub fn set_failed(&self, id: PartitionId, reason: String) {
         if let Some(partition) = self.get(id) {
-            let mut failure = partition
-                .failure
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner);
+            let mut failure = partition.failure.lock();
             let reason = failure.get_or_insert(reason).clone();
             drop(failure);
             self.view.set_problem(id, Some(reason));

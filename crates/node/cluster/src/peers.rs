@@ -8,11 +8,12 @@ mod status;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
+use antidote::{Mutex, MutexGuard};
 use prost::Message as _;
 use skep_admin::layout::BROKERS_MAX;
 use skep_consumers::exporters::Exporters;
@@ -104,8 +105,7 @@ impl Peers {
     }
 
     fn refused(&self) -> MutexGuard<'_, BTreeMap<NodeId, [u8; 16]>> {
-        // Every change leaves the value consistent.
-        self.refused.lock().unwrap_or_else(PoisonError::into_inner)
+        self.refused.lock()
     }
 
     /// Asks a broker what it knows about the cluster's partitions. `None` if it does not answer.

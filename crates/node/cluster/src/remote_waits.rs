@@ -2,9 +2,9 @@
 
 use std::collections::HashMap;
 use std::convert::Infallible;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use antidote::{Mutex, MutexGuard};
 use skep_dispatch::Withdrawal;
 use skep_protocol::NodeId;
 use tokio::sync::oneshot;
@@ -21,12 +21,11 @@ pub(crate) struct RemoteWaits {
 
 impl RemoteWaits {
     fn senders(&self) -> MutexGuard<'_, Senders> {
-        // Every change leaves the map consistent.
-        self.senders.lock().unwrap_or_else(PoisonError::into_inner)
+        self.senders.lock()
     }
 
     fn heard(&self) -> MutexGuard<'_, HashMap<NodeId, Instant>> {
-        self.heard.lock().unwrap_or_else(PoisonError::into_inner)
+        self.heard.lock()
     }
 
     /// Notes that a request of a node has arrived.

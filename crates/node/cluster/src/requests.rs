@@ -2,9 +2,10 @@
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
+use antidote::{Mutex, MutexGuard};
 use skep_partition::Refusal;
 use skep_protocol::{PartitionId, RequestId, Response, ResponseResult};
 use skep_system::clock::process_nonce;
@@ -53,10 +54,7 @@ impl Requests {
     }
 
     fn shard(&self, request: u64) -> MutexGuard<'_, HashMap<u64, Waiter>> {
-        // No code that can panic runs under the lock.
-        self.shards[request as usize % SHARDS]
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.shards[request as usize % SHARDS].lock()
     }
 
     /// Starts to wait for a partition's answer.
@@ -126,7 +124,7 @@ impl Requests {
     /// Drops all requests that wait for a partition, after it has stopped.
     pub fn forget(&self, partition: PartitionId) {
         for shard in &self.shards {
-            let mut shard = shard.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut shard = shard.lock();
             shard.retain(|_, waiter| waiter.partition != Some(partition));
         }
     }
@@ -134,7 +132,7 @@ impl Requests {
     /// Number of requests that wait for a partition.
     pub fn waiting(&self, partition: PartitionId) -> usize {
         let of_shard = |shard: &Mutex<HashMap<u64, Waiter>>| {
-            let shard = shard.lock().unwrap_or_else(PoisonError::into_inner);
+            let shard = shard.lock();
             let waiters = shard.values();
             waiters
                 .filter(|one| one.partition == Some(partition))

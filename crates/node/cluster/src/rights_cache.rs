@@ -5,9 +5,10 @@
 
 use std::collections::HashMap;
 use std::hash::Hash;
-use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
+use std::sync::{Arc, LazyLock, Weak};
 
 use bytes::Bytes;
+use antidote::Mutex;
 use skep_protocol::DecodeError;
 use skep_protocol::access::Rights;
 use skep_protocol::node_message::{CheckedRequest, NodeAnswer, NodeRefusal, NodeRequest};
@@ -54,12 +55,12 @@ impl<K, V> Default for Cache<K, V> {
 
 impl<K: Hash + Eq, V> Cache<K, V> {
     fn get(&self, key: &K) -> Option<Arc<V>> {
-        let (entries, _) = &*self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let (entries, _) = &*self.0.lock();
         entries.get(key).cloned()
     }
 
     fn insert(&self, key: K, bytes: usize, value: V) -> Arc<V> {
-        let (entries, total) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let (entries, total) = &mut *self.0.lock();
         if *total >= CACHED_BYTES_MAX {
             entries.clear();
             *total = 0;

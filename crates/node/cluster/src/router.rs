@@ -1,11 +1,12 @@
 //! Sends requests and messages to the leader of a partition, on this node or another.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use antidote::{Mutex, MutexGuard};
 use skep_admin::introduction::{ApiKind, Introduction};
 use skep_dispatch::{
     BrokerError, BrokerInfo, Brokers, JobWaits, JobsAvailable, Queries, QueryError, Topology,
@@ -245,7 +246,7 @@ impl Router {
     }
 
     fn refusals(&self) -> MutexGuard<'_, HashMap<(PartitionId, usize), Instant>> {
-        self.refusals.lock().unwrap_or_else(PoisonError::into_inner)
+        self.refusals.lock()
     }
 
     /// Sets the time of every partition to that of its leader's broker.

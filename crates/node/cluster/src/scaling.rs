@@ -10,9 +10,10 @@ mod replicas;
 mod survey;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::Mutex;
 use skep_admin::record::ClusterRecord;
 use skep_admin::scaling::{ClusterState, Plan};
 use skep_admin::{ChangeCluster, Reply, RequestError};

@@ -4,10 +4,11 @@
 //! highest epoch counts.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
+use antidote::{Mutex, MutexGuard, RwLock};
 use skep_config::Layout;
 use skep_dispatch::{BrokerInfo, Health, JobsAvailable, Leader, PartitionInfo, Role, Topology};
 use skep_protocol::node_message::{NodeStatus, ReplicaRole, ReplicaStatus, SiteRole};
@@ -124,7 +125,7 @@ impl ClusterView {
             }),
             committed_level: AtomicU32::default(),
             target_feature_level: AtomicU32::default(),
-            topology: RwLock::default(),
+            topology: RwLock::new(Arc::default()),
             changed: Notify::new(),
             announcements: broadcast::Sender::new(ANNOUNCEMENTS),
             refused_peers: Mutex::default(),
@@ -135,8 +136,7 @@ impl ClusterView {
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
-        // Every change leaves the value consistent.
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        self.known.lock()
     }
 
     /// Changes the view and updates the topology. The lock is held meanwhile, so that the topology
@@ -147,10 +147,7 @@ impl ClusterView {
         self.update_feature_levels(&mut known);
         known.site = known.reported_site().unwrap_or(known.site);
         let new = Arc::new(known.topology(self.own));
-        let mut topology = self
-            .topology
-            .write()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut topology = self.topology.write();
         let old = std::mem::replace(&mut *topology, Arc::clone(&new));
         drop(topology);
         drop(known);
@@ -391,10 +388,7 @@ impl ClusterView {
     }
 
     fn refused_peers(&self) -> MutexGuard<'_, BTreeMap<NodeId, (String, Instant)>> {
-        // Every change leaves the value consistent.
-        self.refused_peers
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.refused_peers.lock()
     }
 
     /// Called when a node was rejected.
@@ -422,10 +416,7 @@ impl ClusterView {
     }
 
     fn own_problems(&self) -> MutexGuard<'_, BTreeMap<PartitionId, String>> {
-        // Every change leaves the value consistent.
-        self.own_problems
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.own_problems.lock()
     }
 
     /// Why replicas of this node do not work, and why nodes were rejected recently: either they or
@@ -479,10 +470,7 @@ impl ClusterView {
 
     /// The current topology.
     pub fn topology(&self) -> Arc<Topology> {
-        self.topology
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.topology.read().clone()
     }
 
     /// The leader of a partition, if it is known.

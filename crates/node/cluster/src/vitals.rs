@@ -3,10 +3,10 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use antidote::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 use skep_admin::conditions::Condition;
 use skep_engine::backlog::Backlog;
@@ -118,8 +118,7 @@ pub struct Observations(Mutex<Observed>);
 
 impl Observations {
     pub fn lock(&self) -> MutexGuard<'_, Observed> {
-        // Every change leaves the value consistent.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// The conditions that the monitor has found.

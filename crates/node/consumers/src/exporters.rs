@@ -13,9 +13,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{Sender, channel};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use skep_backup_service::store::OwnedStore;
 use skep_config::{BrokerConfig, ClusterConfig, WhenBehind};
 use skep_data_dir::DataDir;
@@ -523,7 +524,7 @@ impl Exporters {
 
     /// The timeline that exported records name.
     pub fn timeline(&self) -> TimelineName {
-        *self.timeline.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.timeline.lock()
     }
 
     /// The backup store, if one is configured.
@@ -564,8 +565,7 @@ impl Exporters {
     }
 
     fn running(&self) -> MutexGuard<'_, Running> {
-        // No code that can panic runs under the lock.
-        self.running.lock().unwrap_or_else(PoisonError::into_inner)
+        self.running.lock()
     }
 }
 

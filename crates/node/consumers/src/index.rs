@@ -17,10 +17,11 @@ mod searchers;
 mod shown;
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use antidote::Mutex;
 use skep_config::{BrokerConfig, ExporterKind, IndexConfig, WhenBehind};
 use skep_data_dir::{DataDir, Places, given_index};
 use skep_dispatch::QueryError;
@@ -475,9 +476,8 @@ impl Indexes {
         &self.searchers.seen
     }
 
-    fn running(&self) -> std::sync::MutexGuard<'_, Vec<Running>> {
-        // No code that can panic runs under the lock.
-        self.running.lock().unwrap_or_else(PoisonError::into_inner)
+    fn running(&self) -> antidote::MutexGuard<'_, Vec<Running>> {
+        self.running.lock()
     }
 }
 

@@ -5,8 +5,8 @@
 //! logger names stand for the modules with the same purpose.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use antidote::{Mutex, MutexGuard};
 use skep_management::{Level, LoggerLevels, Loggers, NotSet};
 use tracing::{info, warn};
 use tracing_subscriber::{EnvFilter, reload};
@@ -98,8 +98,7 @@ impl LogLevels {
     }
 
     fn given(&self) -> MutexGuard<'_, BTreeMap<String, Level>> {
-        // Every change leaves the map consistent.
-        self.given.lock().unwrap_or_else(PoisonError::into_inner)
+        self.given.lock()
     }
 
     fn levels_of(&self, module: &str, given: &BTreeMap<String, Level>) -> LoggerLevels {

@@ -14,10 +14,11 @@ mod tests;
 mod throttle;
 pub(crate) mod turns;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use antidote::{Mutex, MutexGuard};
 use skep_engine::owners::Target;
 use skep_protocol::values::JobBatch;
 use skep_protocol::{Command, Intent, RequestId};
@@ -167,8 +168,7 @@ impl Admission {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        // Every change leaves the state consistent.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     fn write_debt(&self, now: Instant) -> Duration {

@@ -4,7 +4,9 @@
 //! **Invariant**: a type that has a number keeps it; looking it up allocates nothing.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use antidote::Mutex;
 
 /// Job types that metrics show separately: each costs several samples per scrape.
 const TYPES_MAX: usize = 32;
@@ -22,7 +24,7 @@ pub struct JobTypeNames(Arc<Mutex<Vec<Arc<str>>>>);
 impl JobTypeNames {
     /// All names, in order of their numbers, without the number that other types share.
     pub fn all(&self) -> Vec<Arc<str>> {
-        let names = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let names = self.0.lock();
         names.clone()
     }
 }
@@ -46,7 +48,7 @@ impl JobTypes {
         }
         let name = Arc::<str>::from(name);
         let names = &self.names.0;
-        let mut names = names.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut names = names.lock();
         names.push(Arc::clone(&name));
         self.numbers.insert(name, number);
         number

@@ -9,8 +9,9 @@
 //! - Forgetting a mark is always safe: it costs one request that finds nothing.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
+use antidote::{Mutex, MutexGuard};
 use skep_protocol::access::{JobScope, Rights};
 use skep_protocol::node_message::JobWait;
 use skep_protocol::values::JobBatch;
@@ -150,8 +151,7 @@ impl Table {
 
 impl JobWaiters {
     fn table(&self) -> MutexGuard<'_, Table> {
-        // Every change leaves the table consistent.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Parks an activation, unless a partition may have jobs for it. Waiters are served in the order

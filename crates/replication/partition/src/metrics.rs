@@ -4,10 +4,11 @@
 pub(crate) mod activity;
 pub(crate) mod ages;
 
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use antidote::Mutex;
 use skep_engine::ChannelLoss;
 use skep_protocol::{Intent, PartitionId};
 use skep_system::histogram::{Bounds, Histogram, Seen};
@@ -84,15 +85,12 @@ impl ReplicaMetrics {
     }
 
     pub(crate) fn replace_loss(&self, loss: Option<ChannelLoss>) -> Option<ChannelLoss> {
-        std::mem::replace(
-            &mut self.loss.lock().unwrap_or_else(PoisonError::into_inner),
-            loss,
-        )
+        std::mem::replace(&mut self.loss.lock(), loss)
     }
 
     /// Describes a recent loss between this partition and another one.
     pub fn loss_problem(&self, own: PartitionId, now_ms: u64) -> Option<String> {
-        let loss = *self.loss.lock().unwrap_or_else(PoisonError::into_inner);
+        let loss = *self.loss.lock();
         crate::channels::describe(own, loss?, now_ms.cast_signed())
     }
 

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 /// Log to keep for a member that is behind. Beyond this, the member gets a snapshot, which costs
@@ -93,8 +93,7 @@ impl Kept {
     }
 
     fn holds(&self) -> MutexGuard<'_, BTreeMap<u64, Hold>> {
-        // No code that can panic runs under the lock.
-        self.holds.lock().unwrap_or_else(PoisonError::into_inner)
+        self.holds.lock()
     }
 
     /// Keeps the log from this entry on for a member that fetches a snapshot.
@@ -136,8 +135,7 @@ impl Kept {
 
     /// Counts a delivered entry.
     pub fn count(&self, index: u64, bytes: u64) {
-        // No code that can panic runs under the lock.
-        let mut sizes = self.sizes.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut sizes = self.sizes.lock();
         sizes.total += bytes;
         sizes.last = index;
         let total = sizes.total;
@@ -155,13 +153,13 @@ impl Kept {
 
     /// Bytes delivered since the start.
     pub fn total(&self) -> u64 {
-        let sizes = self.sizes.lock().unwrap_or_else(PoisonError::into_inner);
+        let sizes = self.sizes.lock();
         sizes.total
     }
 
     /// Index of the last delivered entry; 0 if there was none since the start.
     pub fn last(&self) -> u64 {
-        let sizes = self.sizes.lock().unwrap_or_else(PoisonError::into_inner);
+        let sizes = self.sizes.lock();
         sizes.last
     }
 
@@ -184,13 +182,13 @@ impl Kept {
 
     /// Index before which all entries are followed by at least this many entries.
     fn too_many(&self, entries_max: u64) -> u64 {
-        let sizes = self.sizes.lock().unwrap_or_else(PoisonError::into_inner);
+        let sizes = self.sizes.lock();
         (sizes.last + 1).saturating_sub(entries_max)
     }
 
     /// Index before which all entries are followed by at least this many bytes.
     fn too_old(&self, bytes_max: u64) -> u64 {
-        let sizes = self.sizes.lock().unwrap_or_else(PoisonError::into_inner);
+        let sizes = self.sizes.lock();
         // The sizes are in ascending order.
         let old = sizes
             .steps
@@ -223,7 +221,7 @@ mod tests {
         let _fetching = kept.hold(2, 1_900);
         count(2_000..9_000);
         assert_eq!(kept.unneeded_before(), 9_000 - 4_096);
-        assert!(kept.sizes.lock().unwrap().steps.len() < 4_200);
+        assert!(kept.sizes.lock().steps.len() < 4_200);
     }
 
     #[test]

@@ -1,8 +1,9 @@
 //! Receives snapshots from the leader: fetches them in the background, and installs them at once.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::Mutex;
 use openraft::Raft;
 use openraft::async_runtime::WatchReceiver;
 use tokio::sync::watch;
@@ -96,9 +97,8 @@ impl Incoming {
         *self.lock() = None;
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Option<Fetching>> {
-        // The value is always replaced as a whole.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> antidote::MutexGuard<'_, Option<Fetching>> {
+        self.0.lock()
     }
 }
 

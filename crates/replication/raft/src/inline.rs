@@ -14,10 +14,11 @@ use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::future::{Future, poll_fn};
 use std::panic::{AssertUnwindSafe, resume_unwind};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Wake, Waker};
 
+use antidote::{Mutex, MutexGuard};
 use futures::FutureExt;
 use futures::channel::oneshot;
 use futures::future::BoxFuture;
@@ -45,8 +46,7 @@ struct Task {
 
 impl Task {
     fn future(&self) -> MutexGuard<'_, Option<BoxFuture<'static, ()>>> {
-        // The future catches its own panics.
-        self.future.lock().unwrap_or_else(PoisonError::into_inner)
+        self.future.lock()
     }
 
     fn schedule(self: &Arc<Task>) {

@@ -9,9 +9,10 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, RangeBounds};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use antidote::{Mutex, MutexGuard};
 use bytes::Bytes;
 use futures::Stream;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
@@ -120,7 +121,7 @@ impl LogStore {
     }
 
     pub fn meta(&self) -> MutexGuard<'_, Meta> {
-        self.meta.lock().unwrap_or_else(PoisonError::into_inner)
+        self.meta.lock()
     }
 
     /// Whether nothing was ever written, or the log was lost and not initialized again.
@@ -178,11 +179,7 @@ impl LogStore {
     /// Whether the last election may still be waiting for disks as slow as this one. Another would
     /// only interrupt it.
     pub fn is_election_running(&self) -> bool {
-        Instant::now()
-            < *self
-                .election_ends
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
+        Instant::now() < *self.election_ends.lock()
     }
 
     /// Waits until the commit mark has advanced.
@@ -483,10 +480,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let begun = Instant::now();
         self.save(set).await?;
         let duration = (begun.elapsed() * SYNCS_PER_ELECTION).min(ELECTION_MAX);
-        *self
-            .election_ends
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = Instant::now() + duration;
+        *self.election_ends.lock() = Instant::now() + duration;
         Ok(())
     }
 
@@ -578,7 +572,7 @@ mod tests {
         // The callback runs in the task that queues something, at that moment.
         let free = Arc::new(Mutex::new(Vec::new()));
         let (seen, meta) = (Arc::clone(&free), Arc::clone(&store.meta));
-        log.tell_of_work(move || seen.lock().unwrap().push(meta.try_lock().is_ok()));
+        log.tell_of_work(move || seen.lock().push(meta.try_lock().is_ok()));
         let members = BTreeSet::from([1]);
         let vote = crate::types::vote(3, 1, false);
         assert!(store.save_vote(&vote).now_or_never().is_none());
@@ -586,7 +580,7 @@ mod tests {
         assert!(store.set_non_voting(false).now_or_never().is_none());
         let after = store.form_after(&members, log_id(5, 2));
         assert!(after.now_or_never().is_none());
-        assert_eq!(*free.lock().unwrap(), [false; 4]);
+        assert_eq!(*free.lock(), [false; 4]);
     }
 
     /// Found by the simulation: a member with a failed disk delivered an entry that had been

@@ -5,8 +5,8 @@
 //! else to listen to, and whom a member without voting rights must ask.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use antidote::{Mutex, MutexGuard};
 use skep_protocol::quorum;
 
 use crate::log_store::LogStore;
@@ -32,10 +32,7 @@ impl Roster {
     }
 
     fn placement(&self) -> MutexGuard<'_, Vec<u64>> {
-        // The value is always replaced as a whole.
-        self.placement
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.placement.lock()
     }
 
     pub fn set_placement(&self, replicas: &[u64]) {

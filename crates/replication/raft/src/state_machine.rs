@@ -3,9 +3,10 @@
 //! state is durable.
 
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
+use antidote::Mutex;
 use futures::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
@@ -40,7 +41,7 @@ impl Progress {
         if let Some(id) = &meta.last_log_id {
             self.set_durable(id.index);
         }
-        let mut snapshot = self.snapshot.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut snapshot = self.snapshot.lock();
         *snapshot = Some(meta);
     }
 
@@ -193,11 +194,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot>, io::Error> {
-        let snapshot = self
-            .progress
-            .snapshot
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let snapshot = self.progress.snapshot.lock();
         Ok(snapshot.clone().map(|meta| Snapshot {
             meta,
             snapshot: None,
@@ -238,11 +235,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
             last_log_id,
             last_membership: membership,
         };
-        let mut snapshot = self
-            .progress
-            .snapshot
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut snapshot = self.progress.snapshot.lock();
         *snapshot = Some(meta.clone());
         Ok(Snapshot {
             meta,

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
+use antidote::{RwLock, RwLockReadGuard};
 use skep_system::histogram::{Bounds, Histogram, Seen};
 use tokio::time::Instant;
 
@@ -67,7 +67,7 @@ impl RaftStats {
             missed: AtomicU64::new(0),
             step_downs: AtomicU64::new(0),
             own,
-            others: RwLock::default(),
+            others: RwLock::new(Vec::new()),
         };
         stats.set_members(members.iter().copied());
         stats
@@ -75,7 +75,7 @@ impl RaftStats {
 
     /// Counts for these members from now on, voters first. Those that stay keep their figures.
     pub(crate) fn set_members(&self, members: impl Iterator<Item = u64>) {
-        let mut others = self.others.write().unwrap_or_else(PoisonError::into_inner);
+        let mut others = self.others.write();
         let mut before: BTreeMap<u64, Sent> = others.drain(..).collect();
         for member in members.filter(|member| *member != self.own) {
             let sent = before.remove(&member).unwrap_or_else(|| Sent {
@@ -88,8 +88,7 @@ impl RaftStats {
     }
 
     fn others(&self) -> RwLockReadGuard<'_, Vec<(u64, Sent)>> {
-        // No code that can panic runs under the lock.
-        self.others.read().unwrap_or_else(PoisonError::into_inner)
+        self.others.read()
     }
 
     fn count(&self, member: u64, count: impl FnOnce(&Sent)) {

@@ -9,8 +9,9 @@
 use std::collections::VecDeque;
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
+use antidote::Mutex;
 use bytes::Bytes;
 use skep_partition::consensus::{ConsensusEvent, ConsensusEvents};
 use skep_protocol::Index;
@@ -95,7 +96,7 @@ impl Subscription {
 
     /// The percentage of a limited retention that the entries from `next` on take.
     pub fn percent_held(&self, next: Index) -> u64 {
-        let steps = self.steps.lock().unwrap_or_else(PoisonError::into_inner);
+        let steps = self.steps.lock();
         steps.iter().filter(|(first, _)| *first >= next).count() as u64 * 100 / STEPS
     }
 
@@ -113,8 +114,7 @@ impl Subscription {
         let Retention::Bytes(limit) = self.retention else {
             return;
         };
-        // No code that can panic runs under the lock.
-        let mut steps = self.steps.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut steps = self.steps.lock();
         match steps.back_mut() {
             Some((_, bytes)) if *bytes < limit / STEPS => *bytes += length as u64,
             _ => steps.push_back((index, length as u64)),

@@ -37,9 +37,10 @@
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use bytes::Bytes;
 use futures::future::join_all;
 use skep_protocol::Index;
@@ -215,7 +216,7 @@ impl VotingRights {
     }
 
     fn lock(&self) -> MutexGuard<'_, Required> {
-        self.required.lock().unwrap_or_else(PoisonError::into_inner)
+        self.required.lock()
     }
 
     /// The entry that a candidate must have.

@@ -7,9 +7,10 @@
 //! - The value is locked before `turn`, and nobody is woken while a lock is held.
 
 use std::future::poll_fn;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::Arc;
 use std::task::{Poll, Waker};
 
+use antidote::{Mutex, MutexGuard, RwLock, RwLockReadGuard};
 use openraft::async_runtime::watch::{RecvError, SendError};
 use openraft::async_runtime::{Watch, WatchReceiver, WatchSender};
 use openraft::{OptionalSend, OptionalSync};
@@ -38,12 +39,11 @@ type Waiting = SmallVec<[(u64, Waker); 4]>;
 
 impl<T> Shared<T> {
     fn turn(&self) -> MutexGuard<'_, Turn> {
-        // No code that can panic runs under this lock.
-        self.turn.lock().unwrap_or_else(PoisonError::into_inner)
+        self.turn.lock()
     }
 
     fn value(&self) -> RwLockReadGuard<'_, T> {
-        self.value.read().unwrap_or_else(PoisonError::into_inner)
+        self.value.read()
     }
 
     fn receiver(self: &Arc<Self>, seen: Option<u64>) -> Receiver<T> {
@@ -159,11 +159,7 @@ impl<T: OptionalSend + OptionalSync> WatchSender<WakesInOrder, T> for Sender<T> 
     where
         F: FnOnce(&mut T) -> bool,
     {
-        let mut value = self
-            .shared
-            .value
-            .write()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut value = self.shared.value.write();
         if !modify(&mut value) {
             return false;
         }
@@ -281,7 +277,7 @@ mod tests {
                 let woken = Arc::clone(&woken);
                 tasks.push(tokio::spawn(async move {
                     while receiver.changed().await.is_ok() {
-                        woken.lock().unwrap().push(number);
+                        woken.lock().push(number);
                     }
                 }));
             }
@@ -294,7 +290,7 @@ mod tests {
                 task.await.unwrap();
             }
         });
-        let woken = woken.lock().unwrap();
+        let woken = woken.lock();
         assert_eq!(*woken, [0, 1, 2, 3, 4, 5, 6, 7].repeat(3));
     }
 

@@ -11,8 +11,8 @@
 //! the stored bound until the next full compaction.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError, RwLock};
 
+use antidote::{Mutex, RwLock};
 use skep_state::KeyRange;
 
 /// Key of the bounds, after that of the metadata.
@@ -21,7 +21,7 @@ pub(crate) const ENDS_KEY: &[u8] = &[0xff, 0x01];
 const LENGTH_BYTES: usize = 2;
 
 /// The bounds of a store's tables. Stores of format 1 have none, so every read looks into them.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Ends {
     known: RwLock<Option<Tables>>,
     /// Valid only for the latest content.
@@ -29,6 +29,15 @@ pub(crate) struct Ends {
 }
 
 type Tables = BTreeMap<u8, Vec<u8>>;
+
+impl Default for Ends {
+    fn default() -> Ends {
+        Ends {
+            known: RwLock::new(None),
+            stored: Mutex::default(),
+        }
+    }
+}
 
 impl Ends {
     /// The bounds of an empty store.
@@ -66,8 +75,8 @@ impl Ends {
     /// Raises the bounds by the last keys of a run, and returns their new encoding to be written
     /// with it; `None` if the store has no bounds.
     pub(crate) fn raise(&self, run: Tables) -> Option<Vec<u8>> {
-        let mut known = self.known.write().unwrap_or_else(PoisonError::into_inner);
-        let mut stored = self.stored.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.known.write();
+        let mut stored = self.stored.lock();
         for ends in [known.as_mut()?, &mut stored] {
             for (table, key) in &run {
                 let end = ends.entry(*table).or_default();
@@ -91,7 +100,7 @@ impl Ends {
         &self,
         last_key: impl Fn(u8) -> Result<Option<Vec<u8>>, E>,
     ) -> Result<bool, E> {
-        let stored = || self.stored.lock().unwrap_or_else(PoisonError::into_inner);
+        let stored = || self.stored.lock();
         let (before, mut exact) = (stored().clone(), Tables::new());
         for table in before.keys() {
             exact.extend(last_key(*table)?.map(|key| (*table, key)));
@@ -102,7 +111,7 @@ impl Ends {
 
     /// Whether the key certainly does not exist.
     pub(crate) fn excludes(&self, key: &[u8]) -> bool {
-        let known = self.known.read().unwrap_or_else(PoisonError::into_inner);
+        let known = self.known.read();
         match (known.as_ref(), key.first()) {
             (Some(known), Some(table)) => known.get(table).is_none_or(|end| end.as_slice() < key),
             _ => false,

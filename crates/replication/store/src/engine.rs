@@ -7,8 +7,9 @@ use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, TryLockError};
+use std::sync::{Arc, OnceLock};
 
+use antidote::{Mutex, MutexGuard, RwLock};
 use lsm_tree::config::{BlockSizePolicy, CompressionPolicy, PinningPolicy};
 use lsm_tree::{AbstractTree, AnyTree, CompressionType, Config, SequenceNumberCounter};
 use skep_governor::Awaited;
@@ -83,8 +84,11 @@ impl Engine {
         let _ = fs::remove_file(layout.damage());
         let mut engine = Engine::start(layout, cache)?;
         engine.ends = engine.read_ends(format)?;
-        *lock(&engine.prints) = prints;
-        lock(&engine.unread).extend(beside.iter().map(|table| table.id));
+        *engine.prints.lock() = prints;
+        engine
+            .unread
+            .lock()
+            .extend(beside.iter().map(|table| table.id));
         engine.remember_tables();
         let marker = fs::metadata(layout.marker());
         let marker = marker
@@ -102,7 +106,7 @@ impl Engine {
             read => read?,
         }
         let is_last = {
-            let mut unread = lock(&self.unread);
+            let mut unread = self.unread.lock();
             unread.remove(&table.id);
             unread.is_empty()
         };
@@ -114,8 +118,10 @@ impl Engine {
     }
 
     fn remember_tables(&self) {
-        let unread = lock(&self.unread).clone();
-        lock(&self.prints).update(&self.layout, &self.tree, |id| unread.contains(&id));
+        let unread = self.unread.lock().clone();
+        self.prints
+            .lock()
+            .update(&self.layout, &self.tree, |id| unread.contains(&id));
     }
 
     fn is_in_place(&self) -> bool {
@@ -253,16 +259,12 @@ impl Engine {
             return changing;
         }
         let _waiting = self.awaited.begin();
-        lock(&self.changing)
+        self.changing.lock()
     }
 
     /// The same, but returns `None` if another thread is changing it.
     pub(crate) fn try_lock_changes(&self) -> Option<MutexGuard<'_, ()>> {
-        match self.changing.try_lock() {
-            Ok(changing) => Some(changing),
-            Err(TryLockError::Poisoned(poisoned)) => Some(poisoned.into_inner()),
-            Err(TryLockError::WouldBlock) => None,
-        }
+        self.changing.try_lock().ok()
     }
 
     fn remove_tables_from(&self, first_new: u64) -> Result<(), StateError> {
@@ -286,13 +288,13 @@ impl Engine {
 
     /// The latest content.
     pub(crate) fn current(&self) -> Arc<Version> {
-        Arc::clone(&self.current.read().unwrap_or_else(PoisonError::into_inner))
+        Arc::clone(&self.current.read())
     }
 
     /// Lets readers see a change. The tree still has the former version, so no file is deleted here.
     fn publish(&self) {
         let mut version = Arc::new(Version::of(&self.tree, self.visible.get()));
-        let mut current = self.current.write().unwrap_or_else(PoisonError::into_inner);
+        let mut current = self.current.write();
         std::mem::swap(&mut *current, &mut version);
     }
 
@@ -306,7 +308,7 @@ impl Engine {
     }
 
     fn oldest_needed(&self) -> u64 {
-        let pins = lock(&self.pins);
+        let pins = self.pins.lock();
         let pinned = pins.keys().next().copied();
         pinned.unwrap_or_else(|| self.current().sequence)
     }
@@ -314,14 +316,14 @@ impl Engine {
     /// The latest content for a snapshot. The tree keeps its tables, so that the next change after
     /// the snapshot deletes them, and not the thread that drops it.
     pub(crate) fn pin(&self) -> Arc<Version> {
-        let mut pins = lock(&self.pins);
+        let mut pins = self.pins.lock();
         let version = self.current();
         *pins.entry(version.sequence).or_default() += 1;
         version
     }
 
     pub(crate) fn unpin(&self, sequence: u64) {
-        let mut pins = lock(&self.pins);
+        let mut pins = self.pins.lock();
         let count = pins
             .get_mut(&sequence)
             .expect("only what is pinned is unpinned");
@@ -334,7 +336,7 @@ impl Engine {
     /// Runs one step of compaction. Returns whether there was anything to do.
     pub(crate) fn compact_step(&self) -> Result<bool, StateError> {
         // Tables must be verified first: a merge would hide that one was the wrong file.
-        if !lock(&self.unread).is_empty() {
+        if !self.unread.lock().is_empty() {
             return Ok(false);
         }
         let is_full = self.wants_full_compaction.swap(false, Ordering::Relaxed);
@@ -398,10 +400,4 @@ fn translate(layout: &Layout, action: &str, failure: Failure) -> StateError {
             Err(named) => named,
         },
     }
-}
-
-/// Locks a mutex. The protected data is valid at every moment, so a panic of another holder does no
-/// damage.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

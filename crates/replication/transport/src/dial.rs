@@ -2,9 +2,10 @@
 //! connection has ended.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::Mutex;
 use bytes::Bytes;
 use skep_protocol::NodeId;
 use skep_system::backoff::Backoff;
@@ -25,7 +26,7 @@ pub(crate) struct Addresses(Mutex<BTreeSet<String>>);
 impl Addresses {
     /// Adds an address. Returns whether it is new and has to be dialled.
     pub fn learn(&self, address: &str) -> bool {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.0.lock();
         known.len() < ADDRESSES_MAX && known.insert(address.to_owned())
     }
 }
@@ -42,10 +43,7 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_
     let mut node: Option<NodeId> = None;
     let is_configured = is_contact;
     let found = |node: NodeId| {
-        let mut contacted = shared
-            .contacted
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut contacted = shared.contacted.lock();
         contacted.extend(is_configured.then_some(node));
     };
     loop {

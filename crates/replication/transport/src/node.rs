@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use antidote::Mutex;
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
 use skep_protocol::NodeId;
@@ -103,7 +104,7 @@ impl Shared {
     /// This node's identity at present.
     pub fn identity(&self) -> Identity {
         Identity {
-            shape: *self.shape.lock().unwrap_or_else(PoisonError::into_inner),
+            shape: *self.shape.lock(),
             ..self.own.clone()
         }
     }
@@ -182,7 +183,7 @@ impl Transport {
     }
 
     fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        let mut tasks = self.tasks.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut tasks = self.tasks.lock();
         tasks.spawn(task);
     }
 
@@ -199,11 +200,7 @@ impl Transport {
 
     /// Sets the shape for future handshakes.
     pub fn set_shape(&self, shape: Shape) {
-        *self
-            .shared
-            .shape
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = shape;
+        *self.shared.shape.lock() = shape;
     }
 
     /// Whether each contact point has been connected, or has failed once.
@@ -213,11 +210,7 @@ impl Transport {
 
     /// The nodes that were found at contact points, which may include this one.
     pub fn contacted(&self) -> BTreeSet<NodeId> {
-        self.shared
-            .contacted
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.shared.contacted.lock().clone()
     }
 
     /// Whether this broker has met its twin, and joins nobody.
@@ -394,7 +387,7 @@ struct Said(Mutex<BTreeSet<String>>);
 
 impl Said {
     fn is_new(&self, from: IpAddr, refusal: &Refusal) -> bool {
-        let mut said = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut said = self.0.lock();
         said.len() < REFUSALS_SAID_MAX && said.insert(format!("{from} {refusal}"))
     }
 }
@@ -469,7 +462,7 @@ mod tests {
         let seen = Arc::clone(&next);
         let rate = NewConnections::new(Rate::new(1, 3));
         let allows = move |_: IpAddr| {
-            let (from, now) = *seen.lock().expect("nobody panics with it");
+            let (from, now) = *seen.lock();
             rate.allows(from, now)
         };
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
@@ -480,11 +473,11 @@ mod tests {
             assert!(dialled(to, gateway).await.is_some());
         }
         assert!(dialled(to, 4).await.is_none());
-        next.lock().expect("nobody panics with it").0 = address(2);
+        next.lock().0 = address(2);
         assert!(dialled(to, 5).await.is_some());
-        next.lock().expect("nobody panics with it").0 = address(1);
+        next.lock().0 = address(1);
         assert!(dialled(to, 4).await.is_none());
-        next.lock().expect("nobody panics with it").1 += Duration::from_secs(2);
+        next.lock().1 += Duration::from_secs(2);
         assert!(dialled(to, 4).await.is_some());
         // It receives keep-alives.
         assert!(first.read_u8().await.is_ok());

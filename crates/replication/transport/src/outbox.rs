@@ -6,9 +6,9 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
+use antidote::{Mutex, MutexGuard};
 use futures::task::AtomicWaker;
 
 use crate::frame::{Channel, Frame, Kind};
@@ -54,8 +54,7 @@ pub(crate) enum Refused {
 
 impl Outbox {
     fn queues(&self) -> MutexGuard<'_, Queues> {
-        // No code that can panic runs under the lock.
-        self.queues.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queues.lock()
     }
 
     /// Queues a frame, unless too much waits on its channel.

@@ -1,9 +1,10 @@
 //! The connected nodes, with at most one connection each.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
+use antidote::{Mutex, MutexGuard};
 use skep_protocol::NodeId;
 use tokio::sync::Notify;
 
@@ -48,13 +49,11 @@ impl Peers {
     }
 
     fn connected(&self) -> MutexGuard<'_, BTreeMap<NodeId, Arc<Connection>>> {
-        self.connected
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.connected.lock()
     }
 
     pub fn breaks(&self) -> MutexGuard<'_, Breaks> {
-        self.breaks.lock().unwrap_or_else(PoisonError::into_inner)
+        self.breaks.lock()
     }
 
     pub fn get(&self, node: NodeId) -> Option<Arc<Connection>> {
@@ -64,7 +63,7 @@ impl Peers {
     /// Closes the connection to a node, and remembers its process.
     pub fn expel(&self, node: NodeId, reason: String) {
         if let Some(connection) = self.get(node) {
-            let mut expelled = self.expelled.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut expelled = self.expelled.lock();
             expelled.insert(node, (connection.peer.life, reason));
             connection.close();
         }
@@ -72,7 +71,7 @@ impl Peers {
 
     /// Why this process was expelled, if it was.
     pub fn expulsion(&self, peer: &Identity) -> Option<String> {
-        let expelled = self.expelled.lock().unwrap_or_else(PoisonError::into_inner);
+        let expelled = self.expelled.lock();
         let (life, reason) = expelled.get(&peer.node)?;
         (*life == peer.life).then(|| reason.clone())
     }
@@ -80,7 +79,7 @@ impl Peers {
     /// Only a member has connections.
     pub fn set_presence(&self, new: Presence) {
         let connected = self.connected();
-        let mut presence = self.presence.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut presence = self.presence.lock();
         if *presence != Presence::Withdrawn {
             *presence = new;
         }
@@ -90,7 +89,7 @@ impl Peers {
     }
 
     pub fn presence(&self) -> Presence {
-        *self.presence.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.presence.lock()
     }
 
     /// Whether a broker at another address is connected under the id of `peer`.

@@ -2,8 +2,8 @@
 //! slow requests on one channel do not block new ones on another.
 
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use antidote::{Mutex, MutexGuard};
 use bytes::Bytes;
 use tokio::sync::oneshot;
 
@@ -41,8 +41,7 @@ pub(crate) struct Waiting {
 
 impl Pending {
     fn table(&self) -> MutexGuard<'_, Table> {
-        // No code that can panic runs under the lock.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Registers a request, unless too many of the channel are waiting.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use antidote::Mutex;
 use skep_config::{BrokerConfig, ConfigError, Source};
 
 use crate::platform::Variables;

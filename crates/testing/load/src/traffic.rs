@@ -3,10 +3,11 @@
 //! An instance carries its planned start in its variables, so there is no table of open instances.
 
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use serde::Deserialize;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
@@ -71,13 +72,11 @@ struct Shared {
 
 impl Shared {
     fn answers(&self) -> MutexGuard<'_, Latencies> {
-        self.answers.lock().unwrap_or_else(PoisonError::into_inner)
+        self.answers.lock()
     }
 
     fn latencies(&self) -> MutexGuard<'_, Vec<Latencies>> {
-        self.latencies
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.latencies.lock()
     }
 }
 

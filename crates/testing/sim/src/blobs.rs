@@ -2,11 +2,11 @@
 //! manifests are stored first.
 
 use std::ops::Range;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::BoxStream;
+use antidote::{Mutex, MutexGuard};
 use skep_blob::{BlobMeta, BlobRef, BlobStore, PutOutcome, Result, Version};
 
 /// Path prefix of chunks.
@@ -29,7 +29,7 @@ impl LateChunks {
     }
 
     fn held(&self) -> MutexGuard<'_, Vec<(String, Bytes)>> {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+        self.held.lock()
     }
 
     /// Stores the delayed chunks.

@@ -10,7 +10,7 @@ mod sink;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use parking_lot::Mutex;
+use antidote::Mutex;
 use skep_exporter::testkit::{Bug, plant};
 use skep_exporter::{Descent, Gap, SinkKind};
 

@@ -2,10 +2,11 @@
 //! it as a restore does, and compares each partition with what it had at that cut.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use bytes::Bytes;
+use antidote::Mutex;
 use skep_backup::history::{Planner, Search, Wanted, find_moment, trim};
 use skep_backup::journal::{Moment, Reached, read_journal};
 use skep_backup::{RestoreError, RetryPolicy, SinkError};
@@ -168,7 +169,7 @@ impl World {
             last: None,
             wrong: None,
         });
-        let lock = || fold.lock().unwrap_or_else(PoisonError::into_inner);
+        let lock = || fold.lock();
         let mut emit = |entry: Bytes| {
             let mut fold = lock();
             fold.add(&entry).map_err(|detail| {
@@ -179,7 +180,7 @@ impl World {
         let stores = &self.backups.stores;
         let (store, retry) = (stores.read(), RetryPolicy::never());
         let read = stores.wait(read_journal(&store, moment, number, &retry, &mut emit));
-        let fold = fold.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let fold = fold.into_inner();
         let at = || {
             format!(
                 "the journal of partition {partition} up to {:?}",

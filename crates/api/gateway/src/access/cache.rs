@@ -1,8 +1,9 @@
 //! The rights of recent callers, resolved once for each version of the directory.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
+use antidote::Mutex;
 use skep_identity::{Checks, Directory, Principal};
 use skep_protocol::Actor;
 use skep_protocol::access::{IdSet, Rights};
@@ -44,7 +45,7 @@ impl RightsCache {
         directory: Option<&Arc<Directory>>,
         checks: Checks,
     ) -> Resolved {
-        let lock = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let lock = || self.0.lock();
         let (key, version) = (Arc::as_ptr(principal).addr(), directory.map(Arc::as_ptr));
         let before = match lock().by_principal.get(&key) {
             Some(entry) if entry.directory.as_ref().map(Weak::as_ptr) == version => {

@@ -5,9 +5,9 @@
 
 use std::collections::HashMap;
 use std::num::NonZeroU32;
-use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
+use antidote::Mutex;
 use skep_protocol::Tenant;
 use skep_system::rate::{Bucket, Rate};
 
@@ -32,7 +32,7 @@ impl TenantLimits {
 
     pub(crate) fn take(&self, tenant: &Tenant, now: Instant) -> Result<(), Failure> {
         let limit = self.per_second;
-        let mut buckets = self.buckets.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut buckets = self.buckets.lock();
         if buckets.len() > RATE_LIMITED_TENANTS_MAX {
             buckets.clear();
         }

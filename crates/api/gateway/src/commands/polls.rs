@@ -6,11 +6,12 @@ mod deliveries;
 mod kept;
 
 use std::collections::HashSet;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::{FutureExt, StreamExt, stream};
+use antidote::Mutex;
 use skep_dispatch::{BrokerError, Undelivered};
 use skep_protocol::values::{ActivatedJob, JobBatch};
 use skep_protocol::{Command, JobIntent, Key, PartitionId};
@@ -261,7 +262,7 @@ impl<J: ClientJob> Poll<J> {
 
     /// Removes the jobs that this request has had before. Returns whether there were any.
     fn remove_duplicates(&self, batch: &mut JobBatch) -> bool {
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen = self.seen.lock();
         let duplicates = batch.jobs.extract_if(.., |job| !seen.insert(job.key));
         let keys: Vec<i64> = duplicates.map(|job| job.key).collect();
         let has_any = !keys.is_empty();

@@ -5,9 +5,10 @@
 
 use std::io;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use antidote::{Mutex, MutexGuard};
 use tokio::io::{AsyncRead, AsyncWrite, BufWriter, ReadBuf};
 
 use crate::limits::WRITE_BUFFER_BYTES;
@@ -33,8 +34,7 @@ impl<S: AsyncWrite + Unpin> Corked<S> {
     }
 
     fn stream(&self) -> MutexGuard<'_, BufWriter<S>> {
-        // A panic under the lock ends the only task that uses it.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

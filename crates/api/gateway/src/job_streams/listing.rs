@@ -1,7 +1,8 @@
 //! The job streams of a node, as `/actuator/jobstreams` shows them.
 
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
+use antidote::Mutex;
 use serde_json::{Value, json};
 
 use super::JobStreams;
@@ -14,7 +15,7 @@ impl StreamListing {
     /// Creates the streams of a server, which are listed while it exists.
     pub(crate) fn add(&self) -> Arc<JobStreams> {
         let streams = Arc::default();
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         all.retain(|one| one.strong_count() > 0);
         all.push(Arc::downgrade(&streams));
         streams
@@ -22,7 +23,7 @@ impl StreamListing {
 
     /// Each registration with its clients, which are connected to the node `receiver`.
     pub fn list(&self, receiver: &str) -> Vec<Value> {
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.0.lock();
         let (mut found, mut numbers) = (Vec::new(), 1_u64..);
         for streams in all.iter().filter_map(Weak::upgrade) {
             for (registration, clients) in &streams.lock().open {

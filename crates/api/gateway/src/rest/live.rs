@@ -12,7 +12,7 @@
 //! are told to look again every [`CHANGES_GUESS`], without an age.
 
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use axum::body::{Body, Bytes};
@@ -20,6 +20,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
 use futures::stream::{FuturesUnordered, unfold};
+use antidote::Mutex;
 use serde_json::{Value, json};
 use skep_dispatch::{Brokers, Queries, QueryError};
 use skep_protocol::{Key, PartitionId};
@@ -109,9 +110,8 @@ impl Live {
     }
 }
 
-fn lock(followers: &Followers) -> std::sync::MutexGuard<'_, Weak<watch::Sender<Vec<Seen>>>> {
-    // No code that can panic runs under the lock.
-    followers.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock(followers: &Followers) -> antidote::MutexGuard<'_, Weak<watch::Sender<Vec<Seen>>>> {
+    followers.lock()
 }
 
 /// Makes room for added partitions, which may have rows already.

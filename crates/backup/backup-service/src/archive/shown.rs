@@ -1,9 +1,9 @@
 //! What operators see of a partition's journal.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use antidote::Mutex;
 use skep_system::clock::now_ms;
 
 use crate::archive::lag::Lag;
@@ -38,9 +38,8 @@ struct State {
 const GAPS_TOLD_INTERVAL: Duration = Duration::from_secs(600);
 
 impl Shown {
-    fn state(&self) -> std::sync::MutexGuard<'_, State> {
-        // No code that can panic runs under the lock.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    fn state(&self) -> antidote::MutexGuard<'_, State> {
+        self.state.lock()
     }
 
     /// The progress of an archiver that has not started.
@@ -57,9 +56,8 @@ impl Shown {
     }
 
     /// The lag and the latest archived cut.
-    pub fn lag(&self) -> std::sync::MutexGuard<'_, Lag> {
-        // Every change leaves the value consistent.
-        self.lag.lock().unwrap_or_else(PoisonError::into_inner)
+    pub fn lag(&self) -> antidote::MutexGuard<'_, Lag> {
+        self.lag.lock()
     }
 
     /// The current lag in milliseconds.

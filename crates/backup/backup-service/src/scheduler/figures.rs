@@ -1,9 +1,9 @@
 //! What the keeper knows of the backups, for the metrics. Only the keeper shows anything, so that
 //! the figures of a former one do not stand beside those of the present one.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use antidote::Mutex;
 use skep_admin::RecoveryStatus;
 use tokio::sync::Notify;
 use tokio::time::Instant;
@@ -39,12 +39,12 @@ pub struct Shown {
 impl Shown {
     /// The last assessment of what can be restored.
     pub fn recovery(&self) -> Option<RecoveryStatus> {
-        locked(&self.recovery).clone()
+        self.recovery.lock().clone()
     }
 
     /// Replaces it, and wakes the scheduler if the need for a backup or the timeline has changed.
     pub fn set_recovery(&self, status: Option<RecoveryStatus>) {
-        let (mut stopped, now) = (locked(&self.stopped), Instant::now());
+        let (mut stopped, now) = (self.stopped.lock(), Instant::now());
         let since = stopped.map_or(now, |(since, _)| since);
         *stopped = status
             .as_ref()
@@ -58,7 +58,7 @@ impl Shown {
                 status.timeline_began_ms,
             ))
         };
-        let mut recovery = locked(&self.recovery);
+        let mut recovery = self.recovery.lock();
         if need(&recovery) != need(&status) {
             self.needs_backup.notify_one();
         }
@@ -68,17 +68,19 @@ impl Shown {
     /// Whether new work has not reached the store for longer than a passing fault lasts.
     pub fn have_backups_stopped(&self) -> bool {
         const TOLERATED: Duration = Duration::from_secs(30);
-        locked(&self.stopped).is_some_and(|(first, last)| last - first >= TOLERATED)
+        self.stopped
+            .lock()
+            .is_some_and(|(first, last)| last - first >= TOLERATED)
     }
 
     /// Why the scheduler cannot take backups until an operator acts.
     pub fn obstacle(&self) -> Option<String> {
-        locked(&self.obstacle).clone()
+        self.obstacle.lock().clone()
     }
 
     /// Replaces that reason.
     pub fn set_obstacle(&self, reason: Option<String>) {
-        *locked(&self.obstacle) = reason;
+        *self.obstacle.lock() = reason;
     }
 
     /// Waits until the need for a backup has changed.
@@ -98,29 +100,25 @@ impl Shown {
 
     /// Replaces the figures; `None` if this broker is not the keeper.
     pub fn set(&self, figures: Option<Figures>) {
-        *locked(&self.figures) = figures;
+        *self.figures.lock() = figures;
     }
 
     /// Counts failures to look at the backups as failed ones: none can be taken.
     pub fn fails(&self, times: u32) {
-        let mut figures = locked(&self.figures);
+        let mut figures = self.figures.lock();
         let figures = figures.get_or_insert_default();
         figures.failures = figures.failures.max(times);
     }
 
     /// Replaces the time from which on everything has been read back.
     pub fn set_read(&self, at_ms: Option<u64>) {
-        *locked(&self.read_at_ms) = at_ms;
+        *self.read_at_ms.lock() = at_ms;
     }
 
     /// The figures, and that time.
     pub fn get(&self) -> (Option<Figures>, Option<u64>) {
-        (*locked(&self.figures), *locked(&self.read_at_ms))
+        (*self.figures.lock(), *self.read_at_ms.lock())
     }
-}
-
-fn locked<T>(value: &Mutex<T>) -> MutexGuard<'_, T> {
-    value.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -8,9 +8,10 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use antidote::{Mutex, MutexGuard};
 use skep_admin::{LogEvidence, LogMark, Ownership};
 use skep_backup::history::{KEY_COUNTER_STEP, Tips, next_key_counter, next_key_floor};
 use skep_backup::testkit::Bug;
@@ -133,8 +134,7 @@ impl Continuity {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        // Every change leaves the value consistent.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Applies a change, and saves the activation if that differs afterwards.
@@ -154,7 +154,7 @@ impl Continuity {
     }
 
     fn save(&self, activation: &Activation, version: u64) {
-        let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut saved = self.saved.lock();
         if *saved < version {
             save(activation, &self.directory);
             *saved = version;

@@ -1,6 +1,5 @@
 //! Monitors the encryption of a broker's store, which other processes can change at any time.
 
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use skep_blob::{BlobError, BlobErrorKind, refuse_plain_writes};
@@ -33,11 +32,7 @@ pub async fn watch_encryption(store: StoreOfBroker, allow_unencrypted: bool) {
             CHECK_INTERVAL
         };
         if let Some(problem) = problem {
-            let mut known = store
-                .health
-                .encryption
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner);
+            let mut known = store.health.encryption.lock();
             if problem.is_some() && *known != problem {
                 warn!(problem, "backup encryption needs attention");
             }

@@ -10,9 +10,10 @@ mod turns;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use skep_admin::{Ownership, WriterStatus};
 use skep_backup::history::{History, Origin, Tips};
 use skep_backup::{BackupError, StoreOwner};
@@ -221,7 +222,7 @@ impl OwnedStore {
     }
 
     fn name_timeline(&self, number: u32, log: &str) {
-        let mut name = self.timeline.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut name = self.timeline.lock();
         *name = timeline_name(number, log.as_bytes());
     }
 
@@ -362,8 +363,7 @@ impl OwnedStore {
     }
 
     fn outcome(&self) -> MutexGuard<'_, Option<Outcome>> {
-        // Every change leaves the value consistent.
-        self.outcome.lock().unwrap_or_else(PoisonError::into_inner)
+        self.outcome.lock()
     }
 
     /// What this broker may do, as far as it is known now.

@@ -2,9 +2,9 @@
 //!
 //! **Invariant**: an answer and a new session compete for the same revision, so only one succeeds.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use skep_admin::Writer;
 use skep_backup::BackupError;
 use skep_backup::history::WriterSession;
@@ -88,8 +88,7 @@ impl Sessions {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        // Every change leaves the value consistent.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// The session, as last read.

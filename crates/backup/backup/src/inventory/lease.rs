@@ -17,10 +17,10 @@
 //! is measured from before its announcement. An expired lease is never renewed, as another
 //! collector may have held one since.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::SystemTime;
 
 use bytes::Bytes;
+use antidote::{Mutex, MutexGuard};
 use skep_blob::{BlobMeta, BlobStore, list_sorted};
 use tokio::time::Instant;
 
@@ -101,9 +101,7 @@ impl Lease {
     }
 
     fn locked(&self) -> MutexGuard<'_, Instant> {
-        self.valid_until
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.valid_until.lock()
     }
 
     fn valid_until(&self) -> Instant {

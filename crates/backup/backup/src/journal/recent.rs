@@ -3,8 +3,9 @@
 
 use std::collections::VecDeque;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use antidote::{Mutex, MutexGuard};
 use skep_blob::BlobStore;
 
 use crate::error::BackupError;
@@ -38,7 +39,7 @@ impl fmt::Debug for RecentSegments {
 
 impl RecentSegments {
     fn entries(&self) -> MutexGuard<'_, Entries> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Like [`segment::read`].

@@ -1,9 +1,9 @@
 //! A limit of bytes per second, shared by the uploads of a partition's backup.
 
 use std::num::NonZeroU64;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use antidote::Mutex;
 use tokio::time::Instant;
 
 /// Delays transfers, one after the other, to keep to the given rate. Without a rate there is no
@@ -31,7 +31,7 @@ impl Pace {
         };
         let takes = Duration::from_secs_f64(bytes as f64 / rate.get() as f64);
         let begin = {
-            let mut free_at = self.free_at.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut free_at = self.free_at.lock();
             let begin = (*free_at).max(Instant::now());
             *free_at = begin + takes;
             begin

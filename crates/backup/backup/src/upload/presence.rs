@@ -12,9 +12,10 @@
 //! one or two.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use futures::{StreamExt, TryStreamExt, stream};
+use antidote::Mutex;
 use skep_blob::{BlobError, BlobStore};
 use skep_governor::give_way;
 use tokio::sync::oneshot;
@@ -91,11 +92,8 @@ impl Listings {
         answered
     }
 
-    fn waiting(&self) -> std::sync::MutexGuard<'_, Vec<Question>> {
-        self.0
-            .waiting
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+    fn waiting(&self) -> antidote::MutexGuard<'_, Vec<Question>> {
+        self.0.waiting.lock()
     }
 }
 

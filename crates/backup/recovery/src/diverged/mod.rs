@@ -12,8 +12,9 @@ mod tests;
 mod work;
 
 use std::ops::Bound::{Excluded, Unbounded};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
+use antidote::Mutex;
 use skep_admin::diverged::{Divergence, Query};
 use skep_admin::instances::{Mode, Outcome, Requester, Selection};
 use skep_admin::{Reply, RequestError};
@@ -163,7 +164,7 @@ impl Divergences {
         after: i64,
         requester: Option<&Requester>,
     ) -> Reply<Option<Arc<Finished>>> {
-        let lock = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let lock = || self.0.lock();
         let mut finished = match &mut *lock() {
             Some(job) if job.requester.as_ref() == requester && job.serves(timeline, after) => {
                 job.finished.clone()

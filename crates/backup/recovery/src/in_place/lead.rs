@@ -1,8 +1,9 @@
 //! What the broker does that was asked to take the cluster back: it leads all others.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::Mutex;
 use futures::future::join_all;
 use jiff::Timestamp;
 use skep_admin::orders::{Order, Report};
@@ -228,7 +229,7 @@ impl InPlace {
             }
             Err(error) => {
                 warn!(id = led.id, %error, "the in-place restore was aborted; nothing has changed");
-                let mut failure = led.ended.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut failure = led.ended.lock();
                 *failure = Some(error.to_string());
             }
         }

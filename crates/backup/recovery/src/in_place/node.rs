@@ -1,7 +1,8 @@
 //! What a broker knows of the restores in place that it takes part in or leads.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use antidote::{Mutex, MutexGuard};
 use skep_admin::orders::{FailedRestore, Order, Report};
 use skep_admin::{PartStage, Reply, RequestError, Selection};
 use skep_backup::Cancel;
@@ -46,8 +47,7 @@ pub enum BackTo {
 impl Led {
     /// Why it has ended without a switch, if it has.
     pub fn failure(&self) -> Option<String> {
-        let failure = self.ended.lock();
-        failure.unwrap_or_else(PoisonError::into_inner).clone()
+        self.ended.lock().clone()
     }
 
     /// Fails if it was given up.
@@ -89,8 +89,7 @@ impl InPlace {
 
     /// The last restore that it leads or has led.
     pub(super) fn led(&self) -> MutexGuard<'_, Option<Arc<Led>>> {
-        // Every change leaves the value consistent.
-        self.led.lock().unwrap_or_else(PoisonError::into_inner)
+        self.led.lock()
     }
 
     /// Changes its part, unless it has left that attempt.

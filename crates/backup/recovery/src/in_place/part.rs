@@ -1,8 +1,9 @@
 //! A broker's part in the restore that is in progress.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use antidote::{Mutex, MutexGuard};
 use skep_admin::PartStage;
 use skep_admin::orders::Part;
 use skep_backup::Cancel;
@@ -27,8 +28,7 @@ impl Participation {
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Option<OwnPart>> {
-        // Every change leaves the value consistent.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

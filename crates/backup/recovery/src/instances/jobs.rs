@@ -6,9 +6,10 @@
 //! - Jobs are not durable. After a restart, the request is simply repeated.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::Mutex;
 use skep_admin::instances::{Failure, Mode, Report, Requester, Restoration, Selection};
 use skep_admin::{Reply, RequestError};
 use skep_query::Pattern;
@@ -49,10 +50,6 @@ pub struct Jobs {
     wait: Duration,
 }
 
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl Jobs {
     /// Answers come well within `request_timeout`.
     pub fn new(request_timeout: Duration) -> Jobs {
@@ -70,7 +67,7 @@ impl Jobs {
         requester: Option<Requester>,
     ) -> Reply<String> {
         check(&restorer, &selection).map_err(RequestError::Invalid)?;
-        let mut jobs = locked(&self.all);
+        let mut jobs = self.all.lock();
         if let Some(running) = jobs.iter().find(|job| job.state.has_changed().is_ok()) {
             return Err(RequestError::Conflict(format!(
                 "Restoration '{}' is still running on this broker. Try again when it has finished",
@@ -81,7 +78,7 @@ impl Jobs {
             let job = jobs
                 .iter()
                 .find(|job| job.id == *id && job.requester == requester);
-            job.and_then(|job| locked(&job.preview).take())
+            job.and_then(|job| job.preview.lock().take())
                 .ok_or_else(|| unknown(id))
         });
         let previewed = previewed.transpose()?;
@@ -111,7 +108,7 @@ impl Jobs {
             });
             drop((sender, restorer));
             sleep(JOB_KEPT).await;
-            locked(&kept).take();
+            kept.lock().take();
         });
         jobs.truncate(JOBS_KEPT_MAX - 1);
         jobs.push_front(Job {
@@ -129,7 +126,9 @@ impl Jobs {
         let is_wanted = |job: &&Job| {
             job.id == id && job.requester.as_ref() == requester && !job.task.is_finished()
         };
-        let state = locked(&self.all)
+        let state = self
+            .all
+            .lock()
             .iter()
             .find(is_wanted)
             .map(|job| job.state.clone());
@@ -185,6 +184,6 @@ async fn run(
         return plan.execute(restorer).await;
     }
     let report = plan.report();
-    *locked(kept) = (mode == Mode::Preview).then_some(plan);
+    *kept.lock() = (mode == Mode::Preview).then_some(plan);
     Ok(report)
 }

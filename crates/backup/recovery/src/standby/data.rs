@@ -1,8 +1,9 @@
 //! The handle of a standby's data: its record, its current generation, and the order of changes.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
+use antidote::Mutex;
 use futures::future::BoxFuture;
 use skep_backup::history::Timeline;
 use skep_backup::journal::{Cursor, Moment, Step};
@@ -70,15 +71,15 @@ impl StandbyData {
             store,
             time_zone,
             options: StoreOptions::default(),
-            record: found.clone().unwrap_or_else(|| new.clone()).into(),
-            current: Arc::new(unloaded).into(),
+            record: Mutex::new(found.clone().unwrap_or_else(|| new.clone())),
+            current: Mutex::new(Arc::new(unloaded)),
             turn: Arc::default(),
             closed: Cancel::new(),
             identity: Newest::default(),
             _held: held,
         });
         if let Some(found) = found {
-            *lock(&data.current) = Arc::new(data.open_generation(&found)?);
+            *data.current.lock() = Arc::new(data.open_generation(&found)?);
             data.open_identity()?;
             let shape = role::shape(config);
             if found.shape != shape {
@@ -99,12 +100,12 @@ impl StandbyData {
 
     /// Names the broker among the members of a promotion.
     pub fn token(&self) -> String {
-        lock(&self.record).token.clone()
+        self.record.lock().token.clone()
     }
 
     /// The primary's access checks, as far as they are known.
     pub fn protection(&self) -> u8 {
-        lock(&self.record).protection
+        self.record.lock().protection
     }
 
     /// Remembers the primary's access checks.
@@ -130,7 +131,7 @@ impl StandbyData {
     }
 
     pub(super) fn current(&self) -> Arc<Generation> {
-        Arc::clone(&lock(&self.current))
+        Arc::clone(&self.current.lock())
     }
 
     /// Changes the record durably, unless the role is changing. Returns its generation.
@@ -138,7 +139,7 @@ impl StandbyData {
         &self,
         change: impl FnOnce(&StandbyRecord) -> StandbyRecord,
     ) -> Result<u64, RestoreError> {
-        let mut record = lock(&self.record);
+        let mut record = self.record.lock();
         if record.change.is_some() {
             return Err(RestoreError::Internal(
                 "the standby's data is sealed".to_owned(),
@@ -156,7 +157,7 @@ impl StandbyData {
 
     /// Changes the record, at least in memory. The first load writes that of an empty directory.
     pub(super) fn remember(&self, change: impl FnOnce(&mut StandbyRecord)) {
-        let mut record = lock(&self.record);
+        let mut record = self.record.lock();
         let before = record.clone();
         change(&mut record);
         if *record != before
@@ -246,7 +247,7 @@ impl Data for StandbyData {
     }
 
     fn mismatch(&self) -> Option<(BackupId, String)> {
-        lock(&self.record).mismatch.clone()
+        self.record.lock().mismatch.clone()
     }
 
     fn release(&self, checkpoint: BackupId) {
@@ -298,9 +299,4 @@ impl Data for StandbyData {
 pub(super) fn partitions_of(config: &BrokerConfig) -> Vec<u32> {
     let all = 1..=config.partitions_count();
     all.filter(|id| is_kept(config, PartitionId(*id))).collect()
-}
-
-/// For values that are replaced whole.
-pub(super) fn lock<T>(value: &Mutex<T>) -> MutexGuard<'_, T> {
-    value.lock().unwrap_or_else(PoisonError::into_inner)
 }

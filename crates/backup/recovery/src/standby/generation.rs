@@ -74,6 +74,7 @@ pub struct Generation {
     /// Its own, so that no write is retried after its directory is gone.
     write_back: WriteBack,
     state: RwLock<State>,
+    /// The standard mutex, whose poisoning marks a change that a panic has interrupted.
     writer: Mutex<Writer>,
     needs_rebase: AtomicBool,
 }

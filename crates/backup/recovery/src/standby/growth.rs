@@ -15,7 +15,7 @@ use skep_state::{KeyRange, Layer, Op, Read, StateError, Visit};
 use skep_store::PartitionStore;
 use tracing::info;
 
-use crate::standby::data::{StandbyData, lock, partitions_of};
+use crate::standby::data::{StandbyData, partitions_of};
 use crate::standby::errors::{disk, failed};
 use crate::standby::generation::{Generation, Partition};
 
@@ -58,7 +58,7 @@ impl StandbyData {
         generation: &Generation,
         grown: &BrokerConfig,
     ) -> Result<BTreeMap<u32, Partition>, RestoreError> {
-        let directory = self.places.generation(lock(&self.record).generation);
+        let directory = self.places.generation(self.record.lock().generation);
         let mut missing = partitions_of(grown);
         missing.retain(|id| !generation.state().partitions.contains_key(id));
         let mut created = BTreeMap::new();
@@ -75,7 +75,7 @@ impl StandbyData {
             created.insert(id, self.open_partition(&directory, id)?);
         }
         if !created.is_empty() {
-            self.places.sync_generation(lock(&self.record).generation)?;
+            self.places.sync_generation(self.record.lock().generation)?;
         }
         Ok(created)
     }

@@ -23,7 +23,7 @@ use skep_system::clock::now_ms;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
-use crate::standby::data::{StandbyData, lock};
+use crate::standby::data::StandbyData;
 use crate::standby::follow::{Data as _, Follower, Status};
 use crate::standby::identity_tables::Tables;
 use crate::standby::limits::{
@@ -52,14 +52,14 @@ impl StandbyData {
             None
         });
         if let Some(at) = &saved {
-            lock(&self.identity.served).set(at.clone());
+            self.identity.served.lock().set(at.clone());
         }
         self.identity.reader.try_lock().map_err(internal)?.at = saved;
         Ok(())
     }
 
     fn newest_tables(&self) -> Option<Arc<Tables>> {
-        lock(&self.identity.served).tables.clone()
+        self.identity.served.lock().tables.clone()
     }
 
     /// Whether it has an identity to serve, or needs none.
@@ -69,7 +69,7 @@ impl StandbyData {
 
     /// Why the store may have a newer identity than this broker.
     pub fn identity_problem(&self) -> Option<String> {
-        let reason = lock(&self.identity.served).problem.clone()?;
+        let reason = self.identity.served.lock().problem.clone()?;
         Some(format!(
             "The newest users and rights cannot be read, so revocations may be missing: {reason}"
         ))
@@ -77,7 +77,7 @@ impl StandbyData {
 
     /// Answers a gateway's query; `None` until the identity is known.
     pub fn fetch_identity(&self, query: &Identity) -> Option<Result<Preview, StateError>> {
-        let grant = lock(&self.identity.served).grant.clone();
+        let grant = self.identity.served.lock().grant.clone();
         let answer = match grant.filter(|grant| now_ms() < grant.until_ms) {
             Some(grant) => (self.newest_tables().unwrap_or_default())
                 .with(&grant.entries, grant.until_ms)
@@ -99,14 +99,14 @@ impl StandbyData {
             idle.take_if(|then| !status.is_idle || then.cursor != status.cursor);
             if let Some(then) = &mut idle {
                 if std::mem::replace(&mut then.polled_ms, status.polled_ms) != status.polled_ms {
-                    lock(&self.identity.served).confirmed = Some(Instant::now());
+                    self.identity.served.lock().confirmed = Some(Instant::now());
                 }
             } else if let Some((recorded, cursor)) = follower.recorded().zip(self.cursor()) {
                 let is_fresh = self.config.standby.delay.is_zero()
                     && now_ms().abs_diff(cursor.time_ms) < STALL_MS;
                 let read = Box::pin(self.read_identity(&recorded, is_fresh)).await;
                 if let Err(error) = read {
-                    lock(&self.identity.served).problem = Some(error.to_string());
+                    self.identity.served.lock().problem = Some(error.to_string());
                     pause = IDENTITY_RETRY;
                 }
                 idle = Some(status)
@@ -129,7 +129,7 @@ impl StandbyData {
             Ok(Err(error)) => error.to_string(),
             Err(_) => "reading them takes longer".to_owned(),
         };
-        let served = lock(&self.identity.served);
+        let served = self.identity.served.lock();
         match served.tables.is_some()
             && served
                 .confirmed
@@ -203,7 +203,7 @@ impl StandbyData {
             }
         }
         self.publish_identity(reader, &timeline).await?;
-        let mut served = lock(&self.identity.served);
+        let mut served = self.identity.served.lock();
         (served.confirmed, served.problem) = (Some(Instant::now()), problem);
         Ok(())
     }
@@ -301,7 +301,7 @@ impl StandbyData {
         reader.is_saved = false;
         self.blocking(move |data| {
             let saved = at.write(&data.places.data);
-            lock(&data.identity.served).set(at);
+            data.identity.served.lock().set(at);
             // A full disk must neither delay a revocation, nor let a restart undo it.
             saved.or_else(|error| Followed::remove(&data.places.data).and(Err(error)))
         })
@@ -319,7 +319,7 @@ impl StandbyData {
             .first()
             .and_then(|id| self.inspect(*id, |_, one| identity::head(&one.overlay).ok())?);
         let log = self.cursor().map(|cursor| cursor.log);
-        let is_same_log = log == lock(&self.identity.served).log;
+        let is_same_log = log == self.identity.served.lock().log;
         newest.is_some_and(|newest| match own {
             // The state may just have overtaken it.
             Some(own) if is_same_log => newest.version > own.version,

@@ -1,7 +1,8 @@
 //! The identity that a standby broker has read, and the one that it serves.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use antidote::Mutex;
 use serde::{Deserialize, Serialize};
 use skep_backup::document::Format;
 use skep_backup::history::Tail;

@@ -14,7 +14,7 @@ use skep_state::{StateError, Transaction};
 use skep_system::clock::process_nonce;
 
 use crate::standby::commit::Head;
-use crate::standby::data::{StandbyData, lock};
+use crate::standby::data::StandbyData;
 use crate::standby::follow::Verdict;
 use crate::standby::generation::Partition;
 use crate::standby::limits::STACK_BYTES;
@@ -157,7 +157,7 @@ impl StandbyData {
         let number = {
             // Between two rebases, the record names the generation that is served.
             let _turn = self.turn.lock().await;
-            lock(&self.record).generation
+            self.record.lock().generation
         };
         let mut verdict = self.compare(backup).await;
         self.remember(|record| match &verdict {

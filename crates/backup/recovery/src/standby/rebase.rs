@@ -19,7 +19,7 @@ use crate::in_place::Read;
 use crate::restore::journal::Bundles;
 use crate::restore::{Filling, is_kept, manifests};
 use crate::standby::commit::{Head, Stage};
-use crate::standby::data::{StandbyData, lock, partitions_of};
+use crate::standby::data::{StandbyData, partitions_of};
 use crate::standby::errors::disk;
 use crate::standby::generation::{Generation, State};
 use crate::standby::index::FollowedIndex;
@@ -253,7 +253,7 @@ impl StandbyData {
             mismatch: None,
             ..record.clone()
         })?;
-        let old = std::mem::replace(&mut *lock(&self.current), Arc::new(built));
+        let old = std::mem::replace(&mut *self.current.lock(), Arc::new(built));
         old.close();
         self.adopt_layout(grown);
         self.store_layout()

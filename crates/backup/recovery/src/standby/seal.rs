@@ -24,7 +24,7 @@ use crate::drill::{self, DrillError};
 use crate::restore::journal::{note_cut, put};
 use crate::restore::{added, grown};
 use crate::standby::commit::{Head, Stage};
-use crate::standby::data::{StandbyData, lock};
+use crate::standby::data::StandbyData;
 use crate::standby::generation::{Partition, apply};
 use crate::standby::open::clear_checkpoints;
 
@@ -64,7 +64,7 @@ impl StandbyData {
         timeline: &Timeline,
         key_ceiling: u64,
     ) -> Result<(), RestoreError> {
-        if lock(&self.record).change.is_some() {
+        if self.record.lock().change.is_some() {
             return Ok(());
         }
         let origin = origin_of(timeline)?.clone();

@@ -26,7 +26,6 @@ use skep_store::{PartitionStore, StoreOptions};
 use skep_system::clock::SystemClock;
 
 use super::commit::Commit;
-use super::data::lock;
 use super::*;
 use crate::in_place::places;
 use crate::restore::journal::{put, write};
@@ -232,7 +231,7 @@ async fn sealed_state_equals_a_restore_whatever_was_loaded() {
     back_up_checkpoint(&site.store, site.frozen.clone()).await;
     for (data, origin) in brokers {
         assert!(go(&data, &origin).await.unwrap());
-        assert_eq!(lock(&data.record).generation, 1, "it has followed");
+        assert_eq!(data.record.lock().generation, 1, "it has followed");
         site.assert_seals_like_a_restore(data, &origin).await;
     }
     let overshot = site.open(&site.config("overshot", 3));

@@ -10,9 +10,9 @@ use std::collections::BTreeMap;
 use std::fs::{self, DirEntry, File};
 use std::io;
 use std::os::unix::fs::MetadataExt;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use antidote::{Mutex, MutexGuard};
 use skep_governor::give_way;
 
 use super::{Inner, STAGING};
@@ -69,7 +69,7 @@ pub(super) struct NameCache(Mutex<BTreeMap<String, Cached>>);
 
 impl NameCache {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Cached>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// The entries of a directory that are, or may contain, paths after `after`, in ascending order.

@@ -4,13 +4,13 @@
 //! Nothing here uses the client's code, so that a mistake there is not repeated.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use http::StatusCode;
 use jiff::Timestamp;
 use md5::{Digest as _, Md5};
+use antidote::Mutex;
 use ring::digest::{SHA256, digest};
 
 use super::message::Message;
@@ -150,7 +150,7 @@ impl Rules {
     }
 
     fn check_parts(&self, request: &Message, upload: &str) -> Checked {
-        let mut parts = self.parts.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut parts = self.parts.lock();
         if request.method() == "PUT" {
             let number = request
                 .parameter("partNumber")

@@ -3,8 +3,10 @@
 //! Invariant: every write first confirms that its ring has not been retired, so a rotation takes
 //! effect at once and depends on no clock.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+
+use antidote::Mutex;
 
 use super::cipher::DataKeyId;
 use super::keys::MasterKey;
@@ -33,14 +35,11 @@ impl KeyCache {
     }
 
     fn known(&self) -> Option<Arc<Unlocked>> {
-        self.known
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.known.lock().clone()
     }
 
     fn remember(&self, unlocked: Unlocked) -> Arc<Unlocked> {
-        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.known.lock();
         Arc::clone(known.insert(Arc::new(unlocked)))
     }
 

@@ -83,11 +83,11 @@ fn work_changes_its_line_when_somebody_begins_to_wait_for_it() {
     let (turns, need) = (Turns::new(), Mutex::new(Need::None));
     use_up(&turns);
     thread::scope(|scope| {
-        let waiting = scope.spawn(|| turns.wait(&|| *need.lock().unwrap()));
+        let waiting = scope.spawn(|| turns.wait(&|| *need.lock()));
         while turns.lock().usual.waiting().next().is_none() {
             thread::yield_now();
         }
-        *need.lock().unwrap() = Need::Awaited;
+        *need.lock() = Need::Awaited;
         assert_eq!(waiting.join().unwrap(), Need::Awaited);
     });
     assert!(turns.lock().usual.waiting().next().is_none());

@@ -2,8 +2,9 @@
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
-use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
+
+use antidote::Mutex;
 
 use crate::rate::Rate;
 
@@ -45,8 +46,7 @@ impl PerAddress {
 
     fn look(&self, address: IpAddr, now: Instant, taken: u64) -> bool {
         let now = now.saturating_duration_since(self.made).as_nanos() as u64;
-        // No code that can panic runs under the lock.
-        let mut all = self.full_at.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.full_at.lock();
         let mut key = holder(address);
         if all.len() >= ADDRESSES_MAX && !all.contains_key(&key) {
             all.retain(|_, full_at| *full_at > now);

@@ -14,8 +14,9 @@ mod tail;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use antidote::Mutex;
 use skep_protocol::{Position, TimelineName};
 use tracing::warn;
 
@@ -302,8 +303,7 @@ impl Exporter for FileExporter {
     }
 
     fn export(&mut self, record: &Exported<'_>) -> Result<(), ExportError> {
-        let timeline = self.options.timeline.lock();
-        let timeline = *timeline.unwrap_or_else(PoisonError::into_inner);
+        let timeline = *self.options.timeline.lock();
         let timeline = self.timeline.unwrap_or(timeline);
         record.put_json(&mut self.lines, self.options.broker_version, timeline);
         self.lines.push(b'\n');

@@ -3,17 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::atomic::Ordering;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use skep_protocol::Position;
 
 use super::{Status, time_since};
 use crate::checkpoint::CheckpointFile;
 use crate::{Checkpoint, ExportError, Gap, ListedGap, Progress, ReplayProgress, SinkKind};
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 impl Status {
     /// The status of an exporter of rows. `begin` is the progress of the partition's store.
@@ -38,20 +33,20 @@ impl Status {
         if checkpoint.is_settled {
             status.sink_is_at(checkpoint.exported);
         }
-        *lock(&status.checkpoint) = checkpoint;
-        *lock(&status.file) = Some(Some(file));
+        *status.checkpoint.lock() = checkpoint;
+        *status.file.lock() = Some(Some(file));
         status.store().map(|()| status)
     }
 
     /// The checkpoint. Its position is durable on this node; the rest is within a second.
     pub fn checkpoint(&self) -> Checkpoint {
-        lock(&self.checkpoint).clone()
+        self.checkpoint.lock().clone()
     }
 
     /// Changes it without waiting for the disk.
     pub(crate) fn edit(&self, change: impl FnOnce(&mut Checkpoint)) {
         let acknowledged = self.details().acknowledged_gaps.clone();
-        let mut checkpoint = lock(&self.checkpoint);
+        let mut checkpoint = self.checkpoint.lock();
         change(&mut checkpoint);
         for one in &mut checkpoint.gaps {
             one.is_acknowledged |= acknowledged.contains(&(one.id, one.gap.last.0));
@@ -60,7 +55,7 @@ impl Status {
 
     /// Makes a change durable, and only then visible.
     pub(crate) fn commit(&self, change: impl Fn(&mut Checkpoint)) -> Result<(), ExportError> {
-        let mut file = lock(&self.file);
+        let mut file = self.file.lock();
         if let Some(file) = file.as_mut().ok_or(ExportError::Stopped)? {
             let mut changed = self.checkpoint();
             change(&mut changed);
@@ -81,11 +76,12 @@ impl Status {
     /// Ends all writes. A thread that hangs in a call to the sink may return after the file was
     /// deleted, or when another thread has it.
     pub fn close(&self) {
-        *lock(&self.file) = None;
+        *self.file.lock() = None;
     }
 
     pub(crate) fn check_open(&self) -> Result<(), ExportError> {
-        lock(&self.file)
+        self.file
+            .lock()
             .as_ref()
             .map(drop)
             .ok_or(ExportError::Stopped)
@@ -108,12 +104,12 @@ impl Status {
 
     /// The place in the log up to which the output is durable.
     pub fn durable(&self) -> Progress {
-        lock(&self.checkpoint).progress.unwrap_or_default()
+        self.checkpoint.lock().progress.unwrap_or_default()
     }
 
     /// The same, unless other replicas would mistake a starting point for it.
     pub fn shared(&self) -> Option<Progress> {
-        lock(&self.checkpoint).exported_progress()
+        self.checkpoint.lock().exported_progress()
     }
 
     /// Notes the position of a sink of rows.
@@ -187,7 +183,7 @@ impl Status {
 
     /// The latest gaps, also from before the start and from other replicas.
     pub fn listed_gaps(&self) -> Vec<ListedGap> {
-        lock(&self.checkpoint).gaps.clone()
+        self.checkpoint.lock().gaps.clone()
     }
 
     /// The number of those that no operator has acknowledged.
@@ -200,7 +196,7 @@ impl Status {
 
     /// Progress of the latest replay, on whichever replica.
     pub fn replay(&self) -> Option<ReplayProgress> {
-        lock(&self.checkpoint).replay
+        self.checkpoint.lock().replay
     }
 
     /// Notes the progress of a replay, unless more is known.

@@ -1,8 +1,8 @@
 //! Keeps rows from expiring before they are exported.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
+use antidote::Mutex;
 use skep_protocol::Position;
 
 /// The positions after which the exporters of a partition need all changes.
@@ -29,10 +29,7 @@ impl Hold {
 
     /// The same, but changes up to `archived` expire when the index exceeds its size limit.
     pub fn set_archived(&self, exporter: &str, after: Option<Position>, archived: Position) {
-        let mut positions = self
-            .positions
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut positions = self.positions.lock();
         match after {
             Some(after) => positions.insert(exporter.to_owned(), (after, after.max(archived))),
             None => positions.remove(exporter),
@@ -41,10 +38,7 @@ impl Hold {
 
     /// The position that holds against the age limit, and the one against the size limit.
     pub(crate) fn get(&self) -> (Option<Position>, Option<Position>) {
-        let positions = self
-            .positions
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let positions = self.positions.lock();
         let age = positions.values().map(|one| one.0).min();
         let size = positions.values().map(|one| one.1).min();
         (age, size.filter(|_| !self.yields_to_size))

@@ -1,9 +1,10 @@
 //! Decoded blocks, up to a number of bytes.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use antidote::Mutex;
 use rustc_hash::FxHashMap;
 
 use super::pages::Entries;
@@ -63,11 +64,6 @@ pub struct Cache {
 /// Pages get an eighth as much as blocks, and at least this.
 const PAGES_BYTES_MIN: usize = 256 << 10;
 
-fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
-    // A panic under the lock leaves at most a wrong sum.
-    state.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl State {
     fn get(&mut self, place: Place) -> Option<Cached> {
         let (block, is_used) = self.blocks.get_mut(&place)?;
@@ -89,7 +85,7 @@ impl Cache {
 
     /// Bytes of the blocks.
     pub fn bytes(&self) -> usize {
-        lock(&self.state).bytes + lock(&self.pages).bytes
+        self.state.lock().bytes + self.pages.lock().bytes
     }
 
     /// Number of blocks that were read from files since the start, without pages of directories.
@@ -99,12 +95,12 @@ impl Cache {
 
     /// The block at this place.
     pub fn get(&self, place: Place) -> Option<Cached> {
-        lock(&self.state).get(place)
+        self.state.lock().get(place)
     }
 
     /// The page at this place.
     pub fn page(&self, place: Place) -> Option<Cached> {
-        lock(&self.pages).get(place)
+        self.pages.lock().get(place)
     }
 
     /// Keeps a block that was read, and drops others if there is no room.
@@ -120,7 +116,7 @@ impl Cache {
         if bytes > bytes_max / 8 {
             return;
         }
-        let mut state = lock(state);
+        let mut state = state.lock();
         if state.blocks.insert(place, (block.clone(), false)).is_some() {
             return;
         }

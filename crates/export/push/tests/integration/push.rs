@@ -2,8 +2,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use antidote::Mutex;
 use serde_json::Value;
 use skep_exporter::{ExportError, Exported, Exporter};
 use skep_protocol::values::Variable;
@@ -42,7 +43,7 @@ impl Destination for Client {
     }
 
     fn send(&mut self, _: usize, batch: Batch<'_>) -> Result<(), SendError> {
-        let mut sink = self.0.lock().unwrap();
+        let mut sink = self.0.lock();
         if let Some(left) = sink.disconnects.checked_sub(1) {
             sink.disconnects = left;
             return Err(SendError::Disconnected("closed".into()));
@@ -113,7 +114,7 @@ fn run(exporter: &mut PushExporter, sizes: &[usize]) -> Result<(), ExportError> 
 }
 
 fn assert_each_once(sink: &Shared, count: i64) {
-    let records = &sink.lock().unwrap().records;
+    let records = &sink.lock().records;
     let positions = records.iter().map(|one| one["position"].as_i64().unwrap());
     assert_eq!(Vec::from_iter(positions), Vec::from_iter(1..=count));
 }
@@ -123,7 +124,7 @@ fn large_batch_is_split_and_the_limit_is_remembered() {
     let (mut exporter, sink) = exporter(4000);
     run(&mut exporter, &[10; 100]).unwrap();
     assert_each_once(&sink, 100);
-    assert_eq!(sink.lock().unwrap().refusals, 1);
+    assert_eq!(sink.lock().refusals, 1);
     assert_eq!(exporter.take_skipped(), 0);
 }
 
@@ -135,7 +136,7 @@ fn oversized_record_is_reduced_as_far_as_necessary() {
         assert_each_once(&sink, 3);
         let has_value = bytes_max > 550;
         assert_eq!(exporter.take_skipped(), if has_value { 1 } else { 3 });
-        let record = &sink.lock().unwrap().records[1];
+        let record = &sink.lock().records[1];
         assert_eq!(record["reduced"], true);
         assert_eq!(record["timelineId"], "000000000000000a");
         assert_eq!(record["value"]["name"] == "note", has_value);
@@ -148,8 +149,8 @@ fn sink_that_refuses_every_size_loses_nothing() {
     let (mut exporter, sink) = exporter(0);
     let error = run(&mut exporter, &[10; 20]).unwrap_err().to_string();
     assert!(error.ends_with("bytes is too large: 413"), "{error}");
-    sink.lock().unwrap().bytes_max = usize::MAX;
-    sink.lock().unwrap().quota = 2;
+    sink.lock().bytes_max = usize::MAX;
+    sink.lock().quota = 2;
     run(&mut exporter, &[10; 20]).unwrap();
     assert_each_once(&sink, 20);
     assert_eq!(exporter.take_skipped(), 0);
@@ -159,32 +160,32 @@ fn sink_that_refuses_every_size_loses_nothing() {
 fn sink_that_accepts_one_request_at_a_time_gets_everything() {
     let (mut exporter, sink) = exporter(usize::MAX);
     for attempt in 1..=4 {
-        sink.lock().unwrap().quota = 1;
+        sink.lock().quota = 1;
         assert_eq!(run(&mut exporter, &[10; 35]).is_ok(), attempt == 4);
     }
     assert_each_once(&sink, 35);
     // A replay after the flush is sent again.
-    sink.lock().unwrap().quota = 4;
+    sink.lock().quota = 4;
     run(&mut exporter, &[10; 35]).unwrap();
-    assert_eq!(sink.lock().unwrap().records.len(), 70);
+    assert_eq!(sink.lock().records.len(), 70);
 }
 
 #[test]
 fn other_records_at_acknowledged_positions_are_sent() {
     let (mut exporter, sink) = exporter(usize::MAX);
-    sink.lock().unwrap().quota = 1;
+    sink.lock().quota = 1;
     run(&mut exporter, &[10; 20]).unwrap_err();
-    sink.lock().unwrap().quota = 2;
+    sink.lock().quota = 2;
     run(&mut exporter, &[12; 20]).unwrap();
-    assert_eq!(sink.lock().unwrap().records.len(), 30);
+    assert_eq!(sink.lock().records.len(), 30);
 }
 
 #[test]
 fn one_closed_connection_is_no_failure() {
     let (mut exporter, sink) = exporter(usize::MAX);
-    sink.lock().unwrap().disconnects = 2;
+    sink.lock().disconnects = 2;
     run(&mut exporter, &[10; 20]).unwrap_err();
-    sink.lock().unwrap().disconnects = 1;
+    sink.lock().disconnects = 1;
     run(&mut exporter, &[10; 20]).unwrap();
     assert_each_once(&sink, 20);
 }

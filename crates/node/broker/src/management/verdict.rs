@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-use parking_lot::Mutex;
+use antidote::Mutex;
 use skep_admin::conditions::Kind;
 use skep_admin::members::MemberStatus;
 use skep_admin::verdict::{Facts, Verdict};

@@ -1,7 +1,8 @@
 //! Metrics of an embedded or standalone gateway, under Zeebe's names.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use antidote::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, NoLabelSet};
 use prometheus_client::metrics::MetricType;
@@ -216,7 +217,7 @@ impl GatewayMetrics {
     /// The text that Prometheus scrapes.
     pub fn render(&self, topology: &Topology, requests: &RequestStats) -> String {
         // The lock is held meanwhile, because some values are cleared and set again.
-        let registry = self.registry.lock().unwrap_or_else(PoisonError::into_inner);
+        let registry = self.registry.lock();
         self.topology.set(topology);
         self.requests.set(requests);
         exposition::text(&registry)

@@ -1,8 +1,9 @@
 //! Shows histograms that were counted elsewhere as metrics.
 
 use std::fmt::{Debug, Error};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use antidote::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, NoLabelSet};
 use prometheus_client::metrics::MetricType;
@@ -36,13 +37,13 @@ impl<L: EncodeLabelSet + Debug + Send + Sync + 'static> HistogramMetric<L> {
 
     /// Replaces the data.
     pub fn set(&self, seen: Vec<(L, Seen)>) {
-        *self.seen.lock().unwrap_or_else(PoisonError::into_inner) = seen;
+        *self.seen.lock() = seen;
     }
 }
 
 impl<L: EncodeLabelSet + Debug + Send + Sync + 'static> Collector for HistogramMetric<L> {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), Error> {
-        let all = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.seen.lock();
         let (name, help) = (self.name, self.help);
         let mut family = encoder.encode_descriptor(name, help, None, MetricType::Histogram)?;
         for (labels, seen) in all.iter() {

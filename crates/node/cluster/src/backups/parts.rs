@@ -4,10 +4,11 @@
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use antidote::Mutex;
 use skep_backup::history::refresh_caches;
 use skep_backup::{
     BackupError, BackupId, Base, Cancel, ChunkIndex, IndexFiles, LogOfCheckpoint,
@@ -98,11 +99,6 @@ pub struct BackupParts {
     published: AtomicU64,
 }
 
-/// A thread that panics while it holds one of these locks leaves the value consistent.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 fn new_notes(settings: &BackupSettings) -> WriteNotes {
     let partitions = settings.cluster.layout().partition_count().max(1) as usize;
     WriteNotes::new(NOTED_KEYS_BYTES_MAX / partitions)
@@ -123,13 +119,13 @@ impl BackupParts {
 
     /// Keys were written without being recorded: the recorded ones are useless.
     pub fn forget(&self) {
-        *lock(&self.notes) = new_notes(&self.settings);
+        *self.notes.lock() = new_notes(&self.settings);
     }
 
     /// Records the keys of a flush.
     pub fn written(&self, ticket: &FlushTicket) {
         let content = ticket.keys().filter(|key| !is_bookkeeping(key));
-        lock(&self.notes).written(ticket.meta(), content);
+        self.notes.lock().written(ticket.meta(), content);
     }
 
     /// Starts a task, unless it is running already, and waits a moment for its end. A failure is
@@ -142,7 +138,7 @@ impl BackupParts {
         drop(timeout(NEWS_TIMEOUT, ends).await);
         let ended = state.borrow().clone();
         if matches!(ended, PartState::Failed(_)) {
-            let mut parts = lock(&self.parts);
+            let mut parts = self.parts.lock();
             // Another task may have replaced it meanwhile.
             if parts
                 .get(&id)
@@ -160,7 +156,7 @@ impl BackupParts {
         task: BackupTask,
     ) -> watch::Receiver<PartState> {
         let id = backup.checkpoint_id;
-        let mut parts = lock(&self.parts);
+        let mut parts = self.parts.lock();
         if self
             .generation
             .fetch_max(backup.generation, Ordering::Relaxed)
@@ -234,7 +230,7 @@ impl BackupParts {
         (cancel, hurry): (&Cancel, &Cancel),
     ) -> PartState {
         let id = BackupId::from(backup.checkpoint_id);
-        let base = lock(&self.notes).begin(id, &backup.written_at());
+        let base = self.notes.lock().begin(id, &backup.written_at());
         let content = Arc::new(SnapshotContent::of_backup(Arc::new(backup.view.clone())));
         let state = match task {
             BackupTask::Compare => {
@@ -254,7 +250,7 @@ impl BackupParts {
                 let identity = match self.partition_count(backup) {
                     Ok(count) => self.identity(backup, count),
                     Err(error) => {
-                        lock(&self.notes).ended(id);
+                        self.notes.lock().ended(id);
                         return PartState::Failed(error.to_string());
                     }
                 };
@@ -295,14 +291,14 @@ impl BackupParts {
         };
         // Once published, the uploaded content is the base of the next backup.
         if !matches!(state, PartState::Stored(_)) {
-            lock(&self.notes).ended(id);
+            self.notes.lock().ended(id);
         }
         state
     }
 
     /// Makes a backup the base of the next one, unless its generation has ended.
     fn completed(&self, generation: u64, id: BackupId, index: ChunkIndex) {
-        let mut notes = lock(&self.notes);
+        let mut notes = self.notes.lock();
         if generation == self.generation.load(Ordering::Relaxed) {
             notes.completed(id, index);
         }
@@ -340,7 +336,7 @@ impl BackupParts {
 
     async fn write_manifests(&self, id: CheckpointId) -> Result<(), PublishError> {
         let (draft, cancel, generation) = {
-            let parts = lock(&self.parts);
+            let parts = self.parts.lock();
             let part = parts.get(&id);
             let Some(part) = part else {
                 return Err(PublishError::Restarted);
@@ -398,9 +394,9 @@ impl BackupParts {
 
     /// The content of a checkpoint was released.
     pub fn give_up(&self, id: CheckpointId) {
-        if let Some(part) = lock(&self.parts).remove(&id) {
+        if let Some(part) = self.parts.lock().remove(&id) {
             part.cancel.cancel();
-            lock(&self.notes).ended(BackupId::from(id));
+            self.notes.lock().ended(BackupId::from(id));
         }
     }
 
@@ -547,7 +543,7 @@ mod tests {
             hurry: Cancel::new(),
             state,
         };
-        lock(&parts.parts).insert(CheckpointId::new(7), part);
+        parts.parts.lock().insert(CheckpointId::new(7), part);
         let mut comparing = parts.work(frozen(), BackupTask::Compare).boxed();
         assert!(futures::poll!(&mut comparing).is_pending());
         let stored = done(&parts, BackupTask::Store).await;
@@ -563,7 +559,7 @@ mod tests {
 
     impl Guard for Calls {
         fn admit(&self) -> BoxFuture<'_, skep_blob::Result<()>> {
-            lock(&self.0).push(skep_governor::is_at_work());
+            self.0.lock().push(skep_governor::is_at_work());
             Box::pin(async { Ok(()) })
         }
     }
@@ -575,8 +571,8 @@ mod tests {
         let parts = parts_in(Arc::new(GuardedStore::new(store, calls.clone())));
         done(&parts, BackupTask::Store).await;
         parts.publish(CheckpointId::new(7)).await.unwrap();
-        let calls = lock(&calls.0);
-        assert!(calls.len() > 5 && !calls.contains(&false), "{calls:?}");
+        let calls = calls.0.lock();
+        assert!(calls.len() > 5 && !calls.contains(&false), "{:?}", *calls);
     }
 
     /// Repeats the request until the task has ended.

@@ -22,12 +22,12 @@ use skep_transport::RequestError;
 use tokio::runtime::Handle;
 use tracing::info;
 
+use crate::catch_up::Transfers;
 use crate::catch_up::error::{TransferError, WireError};
 use crate::catch_up::fetch::{Leader, ask};
 use crate::catch_up::offered::OfferedIndex;
 use crate::catch_up::others::Others;
 use crate::catch_up::wire::{IndexFile, IndexOffer, IndexPiece, IndexWanted, Question};
-use crate::catch_up::{Transfers, lock};
 
 /// Length of a piece, which is the memory for one.
 const PIECE_BYTES: u64 = 4 << 20;
@@ -66,7 +66,10 @@ pub async fn offer(
         files: offered.files.clone(),
     };
     let offered = Arc::new(offered);
-    lock(&transfers.indexes).insert(ticket, Arc::clone(&offered));
+    transfers
+        .indexes
+        .lock()
+        .insert(ticket, Arc::clone(&offered));
     let transfers = Arc::clone(transfers);
     tokio::spawn(async move {
         let mut asked = 0;
@@ -74,7 +77,7 @@ pub async fn offer(
             tokio::time::sleep(IDLE_TIMEOUT).await;
             let now = offered.asked.load(Ordering::Relaxed);
             if now == asked {
-                lock(&transfers.indexes).remove(&ticket);
+                transfers.indexes.lock().remove(&ticket);
                 return;
             }
             asked = now;
@@ -96,7 +99,7 @@ fn list(directory: &Path) -> std::io::Result<Vec<IndexFile>> {
 
 /// Reads a piece of an offered index.
 pub async fn piece(transfers: &Transfers, wanted: IndexPiece) -> Result<Bytes, TransferError> {
-    let offered = lock(&transfers.indexes).get(&wanted.ticket).cloned();
+    let offered = transfers.indexes.lock().get(&wanted.ticket).cloned();
     let offered = offered.ok_or(TransferError::Expired)?;
     offered.asked.fetch_add(1, Ordering::Relaxed);
     let file = offered.files.get(wanted.file as usize);

@@ -3,10 +3,11 @@
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use antidote::{Mutex, MutexGuard};
 use skep_backup::ChunkHash;
 use skep_backup_service::content::SnapshotContent;
 use skep_index::given::remove;
@@ -51,8 +52,7 @@ impl OfferedSnapshot {
     }
 
     fn ready(&self) -> MutexGuard<'_, Ready> {
-        // Every change leaves the value consistent.
-        self.ready.lock().unwrap_or_else(PoisonError::into_inner)
+        self.ready.lock()
     }
 
     /// Keeps a chunk for a later request.

@@ -18,7 +18,7 @@ use crate::catch_up::error::TransferError;
 use crate::catch_up::offered::OfferedSnapshot;
 use crate::catch_up::replica::Executor;
 use crate::catch_up::wire::{self, LISTED_MAX, Listed, ListedChunk, Question};
-use crate::catch_up::{Transfers, index, lock, log};
+use crate::catch_up::{Transfers, index, log};
 
 /// Timeout for a replica to freeze its state.
 const FREEZE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -38,7 +38,7 @@ struct Kept {
 
 impl Drop for Kept {
     fn drop(&mut self) {
-        lock(&self.transfers.outgoing).remove(&self.ticket);
+        self.transfers.outgoing.lock().remove(&self.ticket);
         info!(
             partition = self.partition.0,
             "no longer offers its snapshot"
@@ -64,7 +64,7 @@ pub async fn offer(
     let FrozenContent { log_id, view } = frozen?;
     let ticket = process_nonce();
     let offered = OfferedSnapshot::new(SnapshotContent::whole(Arc::new(view)));
-    lock(&transfers.outgoing).insert(ticket, Arc::new(offered));
+    transfers.outgoing.lock().insert(ticket, Arc::new(offered));
     info!(
         partition = partition.0,
         index = log_id.index,
@@ -85,7 +85,7 @@ pub async fn offer(
 /// Answers a request about an offered state.
 pub async fn answer(transfers: &Arc<Transfers>, question: Bytes) -> Result<Bytes, TransferError> {
     let offered = |ticket: u64| {
-        let offered = lock(&transfers.outgoing).get(&ticket).cloned();
+        let offered = transfers.outgoing.lock().get(&ticket).cloned();
         offered.ok_or(TransferError::Expired)
     };
     let executor = transfers.executor;

@@ -211,7 +211,10 @@ impl FaultyLeader {
         let transfers = Arc::new(transfers);
         let ticket = u64::from(generation);
         let content = SnapshotContent::whole(store.snapshot().unwrap());
-        lock(&transfers.outgoing).insert(ticket, Arc::new(OfferedSnapshot::new(content)));
+        transfers
+            .outgoing
+            .lock()
+            .insert(ticket, Arc::new(OfferedSnapshot::new(content)));
         Arc::new(FaultyLeader {
             transfers,
             ticket,
@@ -224,7 +227,7 @@ impl FaultyLeader {
 
     /// The distinct hashes of the requested chunks.
     fn chunks_asked(&self) -> BTreeSet<Bytes> {
-        let asked = lock(&self.asked);
+        let asked = self.asked.lock();
         let hashes = asked.iter().filter_map(|question| match question {
             Question::Chunk(chunk) => Some(chunk.hash.clone()),
             _ => None,
@@ -234,7 +237,7 @@ impl FaultyLeader {
 
     async fn answer(&self, question: Bytes) -> Result<Bytes, RequestError> {
         let (number, asked) = {
-            let mut all = lock(&self.asked);
+            let mut all = self.asked.lock();
             all.push(Question::decode(question.clone()).unwrap());
             (all.len() - 1, all.last().unwrap().clone())
         };
@@ -242,7 +245,7 @@ impl FaultyLeader {
         match fate {
             Fate::NotSent => return Err(SendError::NotConnected(LEADER).into()),
             // As if the leader had dropped the frozen state.
-            Fate::Refused => drop(lock(&self.transfers.outgoing).remove(&self.ticket)),
+            Fate::Refused => drop(self.transfers.outgoing.lock().remove(&self.ticket)),
             _ => {}
         }
         let answer = serve::answer(&self.transfers, question).await;
@@ -306,7 +309,7 @@ async fn a_transfer_outlives_a_connection_that_is_lost_at_any_message() {
     let follower = Follower::new();
     let leader = FaultyLeader::new(&follower, 2, all_well);
     follower.bring_up(&leader).await;
-    let messages = lock(&leader.asked).len();
+    let messages = leader.asked.lock().len();
     let chunks = leader.chunks_asked().len();
     let lists = messages - chunks;
     assert!(chunks > 3 && lists > 1, "{chunks}, {lists}");
@@ -319,7 +322,7 @@ async fn a_transfer_outlives_a_connection_that_is_lost_at_any_message() {
             false => Fate::Answered,
         });
         follower.bring_up(&leader).await;
-        assert_eq!(lock(&leader.asked).len(), messages + 1);
+        assert_eq!(leader.asked.lock().len(), messages + 1);
         assert_eq!(leader.chunks_asked().len(), chunks);
     });
     join_all(transfers).await;
@@ -362,7 +365,7 @@ async fn new_leader_does_not_resend_received_chunks() {
         assert!(reason.contains("not offered any more"), "{reason}");
         let next = FaultyLeader::new(&follower, generation, all_well);
         follower.bring_up(&next).await;
-        let asked = lock(&next.asked);
+        let asked = next.asked.lock();
         let mut chunks = asked.iter().filter(|one| matches!(one, Question::Chunk(_)));
         assert_eq!(chunks.all(is_late), generation == 2);
     }
@@ -377,7 +380,7 @@ async fn full_disk_is_reported_and_the_transfer_resumes_afterwards() {
     assert!(reason.contains("free space on the disk"), "{reason}");
     let leader = FaultyLeader::new(&follower, 2, all_well);
     follower.bring_up(&leader).await;
-    let asked = lock(&leader.asked);
+    let asked = leader.asked.lock();
     let mut chunks = asked.iter().filter(|one| matches!(one, Question::Chunk(_)));
     assert!(chunks.all(is_late), "what had come is kept");
 }

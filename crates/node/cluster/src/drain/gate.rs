@@ -2,9 +2,9 @@
 //! what it has acknowledged.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use antidote::{Mutex, MutexGuard};
 use skep_protocol::{NodeId, PartitionId};
 
 use crate::drain::wire::{Phase, Request};
@@ -44,8 +44,7 @@ impl State {
 
 impl Gate {
     fn state(&self) -> MutexGuard<'_, State> {
-        // Every change leaves the value consistent.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Whether a partition accepts new commands.

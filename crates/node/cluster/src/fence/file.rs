@@ -1,9 +1,10 @@
 //! Keeps a broker's fence across restarts.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::Mutex;
 use skep_backup::RestoreError;
 use skep_data_dir::FenceRecord;
 use skep_protocol::Fence;
@@ -42,8 +43,7 @@ impl FenceFile {
 
     /// Records the broker's fence and returns it; `None` after a failure, which is logged.
     pub fn save(&self) -> Option<Fence> {
-        // Every change leaves the value consistent.
-        let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut saved = self.saved.lock();
         let fence @ Fence {
             revision,
             is_lifted,

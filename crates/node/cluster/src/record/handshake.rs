@@ -6,9 +6,10 @@
 //! belonged to different clusters.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
+use antidote::Mutex;
 use prost::Message;
 use skep_data_dir::EmptyStart;
 use skep_data_dir::ownership::Ownership;
@@ -98,31 +99,26 @@ impl PeerIdentities {
             _ => known.knows_another(peer, &payload) && payload.knows_another(own, &known),
         };
         if !is_foreign {
-            lock(&self.foreign).remove(&peer);
+            self.foreign.lock().remove(&peer);
             return Ok(());
         }
         // An operator who accepts an empty start gives up the former cluster, whose volumes may remain.
         let may_be_member =
             payload.others.contains_key(&own.0) && ownership.empty_start() != EmptyStart::Accepted;
-        lock(&self.foreign).insert(peer, may_be_member);
+        self.foreign.lock().insert(peer, may_be_member);
         Err(ForeignPeer { own, peer })
     }
 
     /// Whether most other brokers belong to another cluster, so that this broker is the one in the
     /// wrong place.
     pub fn is_foreign(&self, members: &[u32]) -> bool {
-        let foreign = lock(&self.foreign);
+        let foreign = self.foreign.lock();
         // New brokers that have formed a cluster of their own must not stop the one to be grown.
         let counted = foreign
             .iter()
             .filter(|(node, may_be_member)| **may_be_member || members.contains(&node.0));
         quorum::is_majority(counted.count(), members.len().saturating_sub(1))
     }
-}
-
-/// Every change leaves the value consistent.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Executes the steps of the recorded change. There is no coordinator: each step belongs to the
 //! broker that can tell when it is done, and any successor of that broker continues it.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use skep_admin::record::ClusterRecord;
@@ -96,7 +96,7 @@ impl Scaling {
     }
 
     fn wait(&self, step: StepId, reason: String) -> bool {
-        *self.waiting.lock().unwrap_or_else(PoisonError::into_inner) = Some((step, reason));
+        *self.waiting.lock() = Some((step, reason));
         false
     }
 

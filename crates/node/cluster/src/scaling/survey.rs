@@ -1,7 +1,7 @@
 //! What brokers ask each other for a plan and its steps: `docs/internals/formats/cluster-record.md`.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -92,11 +92,7 @@ impl Scaling {
         let mut answer = Answer {
             zone: self.config.cluster.zone.clone(),
             logs: logs.collect(),
-            waiting: self
-                .waiting
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .clone(),
+            waiting: self.waiting.lock().clone(),
             ..Answer::default()
         };
         match question {

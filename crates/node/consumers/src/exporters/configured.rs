@@ -2,9 +2,10 @@
 
 use std::fs::File;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::Mutex;
 use skep_config::{BrokerConfig, ExporterKind, FileExporterConfig};
 use skep_data_dir::lock_within;
 use skep_exporter::file::{FileExporter, FileOptions};

@@ -2,8 +2,9 @@
 //! and their epochs do not go back to the beginning after an upgrade or the loss of an index.
 
 use std::os::unix::fs::MetadataExt;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
+use antidote::Mutex;
 use skep_backup_service::store::timeline_name;
 use skep_config::BrokerConfig;
 use skep_data_dir::{Activation, DataDir};
@@ -53,12 +54,12 @@ impl Identity {
     /// For a cluster that began as a single broker, an id that no other cluster has. A store that is
     /// added to that broker adopts it.
     pub fn unique(&self) -> Option<u64> {
-        *self.unique.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.unique.lock()
     }
 
     /// Takes over the id that the cluster has recorded.
     pub fn set_unique(&self, id: u64) {
-        *self.unique.lock().unwrap_or_else(PoisonError::into_inner) = Some(id);
+        *self.unique.lock() = Some(id);
     }
 
     /// Notes the random id in the cluster record.

@@ -2,9 +2,10 @@
 
 use std::fmt::Display;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use antidote::Mutex;
 use skep_backup::history::{
     Ancestry, AncestryReader, Cause, Head, History, Recorded, hold_archive,
 };
@@ -91,7 +92,7 @@ impl StoreLineage {
     /// The recorded history; one request if it has not changed.
     pub(super) fn history(&self) -> Result<History, String> {
         let store = self.settled()?.0.unguarded();
-        let cached = || self.head.lock().unwrap_or_else(PoisonError::into_inner);
+        let cached = || self.head.lock();
         let known = cached().clone();
         let head = ask(&self.runtime, async move {
             if known.history.current().is_some() && !known.is_outdated(&*store).await? {
@@ -192,7 +193,7 @@ impl Lineage for StoreLineage {
         if self.store.is_some() {
             self.settled()?;
         }
-        Ok(*self.timeline.lock().unwrap_or_else(PoisonError::into_inner))
+        Ok(*self.timeline.lock())
     }
 
     fn admit(&self, kind: SinkKind) -> Result<u64, String> {
@@ -217,11 +218,7 @@ impl Lineage for StoreLineage {
                 return Err(Refusal::Superseded.to_string());
             }
         }
-        let id = self
-            .timeline
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .id;
+        let id = self.timeline.lock().id;
         Ok(self.unique(id, kind))
     }
 

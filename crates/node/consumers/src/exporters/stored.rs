@@ -1,6 +1,6 @@
 //! Reads and writes the checkpoints of an exporter in the backup store.
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 use skep_backup::history::export_gaps::{self, ExporterGaps};
 use skep_backup::history::export_positions::{ExportPositions, Published};
@@ -114,8 +114,7 @@ impl CheckpointStore for StoredCheckpoints {
     }
 
     fn timeline(&self) -> u64 {
-        let own = self.lineage.timeline.lock();
-        own.unwrap_or_else(PoisonError::into_inner).id
+        self.lineage.timeline.lock().id
     }
 
     fn parent(&self) -> Option<u64> {

@@ -1,10 +1,11 @@
 //! What an index still has to read of a partition's log.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use antidote::Mutex;
 use skep_exporter::Feed;
 use skep_protocol::Index;
 use skep_raft::{Retention, Subscribers, Subscription};
@@ -76,8 +77,7 @@ impl Backlog {
     fn committed(&self, index: Index, bytes: usize) {
         self.feed.committed(index, bytes);
         self.unwritten.fetch_add(bytes, Ordering::Relaxed);
-        // No code that can panic runs under the locks.
-        let mut moments = self.moments.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut moments = self.moments.lock();
         moments.add(index, Instant::now());
     }
 
@@ -87,7 +87,7 @@ impl Backlog {
         if next >= self.feed.end() {
             return Duration::ZERO;
         }
-        let moments = self.moments.lock().unwrap_or_else(PoisonError::into_inner);
+        let moments = self.moments.lock();
         let since = moments.of(next);
         since.map_or(Duration::ZERO, |since| since.elapsed())
     }

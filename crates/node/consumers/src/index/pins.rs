@@ -5,10 +5,11 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use antidote::Mutex;
 use skep_backup::{FileCheck, IndexFile};
 use skep_exporter::{Mark, PositionFile};
 use skep_index::given::remove;
@@ -283,9 +284,8 @@ impl Pins {
         })
     }
 
-    fn failure(&self) -> std::sync::MutexGuard<'_, Option<(CheckpointId, String)>> {
-        // No code that can panic runs under the lock.
-        self.failure.lock().unwrap_or_else(PoisonError::into_inner)
+    fn failure(&self) -> antidote::MutexGuard<'_, Option<(CheckpointId, String)>> {
+        self.failure.lock()
     }
 }
 

@@ -1,11 +1,12 @@
 //! The threads that answer questions.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use antidote::Mutex;
 use skep_dispatch::QueryError;
 use skep_index::{Index, IndexError};
 use skep_query::{Answer, Question};
@@ -141,7 +142,7 @@ impl Searchers {
 }
 
 fn next(waiting: &Mutex<Receiver<Work>>) -> Option<Work> {
-    let waiting = waiting.lock().unwrap_or_else(PoisonError::into_inner);
+    let waiting = waiting.lock();
     waiting.recv().ok()
 }
 

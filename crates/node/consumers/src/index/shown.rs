@@ -1,8 +1,9 @@
 //! What others see of a partition's index.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use antidote::Mutex;
 use skep_exporter::Status;
 use skep_index::Index;
 use skep_protocol::Position;
@@ -27,15 +28,10 @@ pub struct Shown {
     asking_since: Mutex<Option<Instant>>,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    // No code that can panic runs under these locks.
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl Shown {
     /// The index, while it can answer.
     pub fn index(&self) -> Option<Index> {
-        let shown = lock(&self.index);
+        let shown = self.index.lock();
         // Until it is open, it lacks what existed before.
         let open = shown.as_ref().filter(|(_, status)| status.next().0 > 0);
         open.map(|(index, _)| index.clone())
@@ -43,7 +39,7 @@ impl Shown {
 
     /// The index, once it has the record at `position` and has read the log up to `end`.
     pub fn index_at(&self, position: Position, end: skep_protocol::Index) -> Option<Index> {
-        let shown = lock(&self.index);
+        let shown = self.index.lock();
         let (index, status) = shown.as_ref()?;
         let is_there = index.indexed() >= position && status.next() >= end;
         is_there.then(|| index.clone())
@@ -51,7 +47,7 @@ impl Shown {
 
     /// The index, while it can answer, and the next log entry that it reads.
     pub fn progress(&self) -> Option<(Index, skep_protocol::Index)> {
-        let shown = lock(&self.index);
+        let shown = self.index.lock();
         let (index, status) = shown.as_ref()?;
         let next = status.next();
         (next.0 > 0).then(|| (index.clone(), next))
@@ -59,72 +55,74 @@ impl Shown {
 
     /// The log entry after those that it has written.
     pub(crate) fn released(&self) -> Option<skep_protocol::Index> {
-        let shown = lock(&self.index);
+        let shown = self.index.lock();
         shown.as_ref().map(|(_, status)| status.released())
     }
 
     /// Why it cannot go on for now, if it cannot.
     pub fn failure(&self) -> Option<String> {
-        lock(&self.failure).clone()
+        self.failure.lock().clone()
     }
 
     /// Shows the index, or none.
     pub fn set(&self, index: Option<(Index, Arc<Status>)>) {
-        lock(&self.received_at).take_if(|_| index.is_some());
-        lock(&self.asking_since).take_if(|_| index.is_some());
-        *lock(&self.index) = index;
+        self.received_at.lock().take_if(|_| index.is_some());
+        self.asking_since.lock().take_if(|_| index.is_some());
+        *self.index.lock() = index;
     }
 
     /// Notes that the replica asks the others for their index. Returns whether it still waits for
     /// one that does not answer.
     pub(super) fn ask(&self) -> bool {
-        let mut since = lock(&self.asking_since);
+        let mut since = self.asking_since.lock();
         since.get_or_insert_with(Instant::now).elapsed() < TRANSFER_PATIENCE
     }
 
     /// Whether the replica has no index, and asks the others for theirs.
     pub fn is_asking(&self) -> bool {
-        lock(&self.asking_since).is_some()
+        self.asking_since.lock().is_some()
     }
 
     /// Notes that another replica is sending its index.
     pub fn received(&self) {
-        *lock(&self.received_at) = Some(Instant::now());
+        *self.received_at.lock() = Some(Instant::now());
     }
 
     /// Whether that index is awaited.
     pub fn is_receiving(&self) -> bool {
-        lock(&self.received_at).is_some_and(|at| at.elapsed() < TRANSFER_PATIENCE)
+        self.received_at
+            .lock()
+            .is_some_and(|at| at.elapsed() < TRANSFER_PATIENCE)
     }
 
     /// Why the pending segments cannot be restored at present.
     pub fn restore_failure(&self) -> Option<String> {
-        lock(&self.restore_failure).clone()
+        self.restore_failure.lock().clone()
     }
 
     pub(super) fn set_restore_failure(&self, failure: Option<String>) {
-        *lock(&self.restore_failure) = failure;
+        *self.restore_failure.lock() = failure;
     }
 
     /// Says why it cannot go on, or that it can.
     pub fn set_failure(&self, failure: Option<String>) {
-        let before = std::mem::replace(&mut *lock(&self.failure), failure);
+        let before = std::mem::replace(&mut *self.failure.lock(), failure);
         if let Some(before) = before {
-            *lock(&self.former_failure) = Some((before, Instant::now()));
+            *self.former_failure.lock() = Some((before, Instant::now()));
         }
     }
 
     /// Its failure, also during the next attempt: that runs in memory until it has to write.
     pub fn unresolved_failure(&self) -> Option<String> {
         self.failure().or_else(|| {
-            let (reason, continued) = lock(&self.former_failure).clone()?;
+            let (reason, continued) = self.former_failure.lock().clone()?;
             (continued.elapsed() < PROBATION).then_some(reason)
         })
     }
 
     /// Notes that the index has written its rows.
     pub fn written(&self) {
-        *lock(&self.former_failure) = None;
+        *self.former_failure.lock() = None;
     }
 }
 

@@ -1,8 +1,9 @@
 //! A partition moves from one broker to another, with a file exporter.
 
+use std::sync::Arc;
 use std::sync::mpsc::channel;
-use std::sync::{Arc, Mutex};
 
+use antidote::Mutex;
 use skep_config::{BrokerConfig, Layout};
 use skep_data_dir::{Activation, DataDir, Incarnation};
 use skep_exporter::{OtherReplica, OtherReplicas, Phase, Progress, Retained};
@@ -39,7 +40,7 @@ struct Peers(Mutex<Vec<Arc<dyn OtherReplica>>>);
 
 impl OtherReplicas for Peers {
     fn all(&self) -> Vec<Arc<dyn OtherReplica>> {
-        self.0.lock().unwrap().clone()
+        self.0.lock().clone()
     }
 }
 
@@ -141,7 +142,7 @@ fn moving(log: &mut Log) -> ([Broker; 2], [Subscribers; 2]) {
     old.config.cluster.set_layout(layout(&[0], Some(1)));
     for (one, other) in [(&old, &new), (&new, &old)] {
         let peer = Arc::new(Peer(Arc::clone(&other.exporters)));
-        one.peers.0.lock().unwrap().push(peer);
+        one.peers.0.lock().push(peer);
         one.exporters.set_phase(Phase::Paused, true);
     }
     assert_eq!(old.status().checkpoints.len(), 1);
@@ -192,7 +193,7 @@ fn replica_stays_until_a_paused_exporter_has_its_records() {
     new.exporters.set_phase(Phase::Exporting, true);
     until("free", || old.exporters.leave_obstacle(PARTITION).is_none());
     old.exporters.stop_partition(PARTITION);
-    new.peers.0.lock().unwrap().clear();
+    new.peers.0.lock().clear();
     log.append();
     log.replicate(1, &of_new);
     new.exports_until(3);

@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::{self, BoxStream};
 use futures::{FutureExt, StreamExt, TryStreamExt};
-use parking_lot::Mutex;
+use antidote::Mutex;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use skep_blob::{

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use antidote::Mutex;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::{Host, Process, Variables};

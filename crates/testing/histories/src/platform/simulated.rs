@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use antidote::Mutex;
 use skep_broker::{Environment, NoLoggers, Node, NodeExit};
 use skep_config::BrokerConfig;
 use skep_raft::testkit::Faults;

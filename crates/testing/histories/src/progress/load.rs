@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::thread::{sleep, spawn};
 use std::time::{Duration, Instant};
 
-use parking_lot::Mutex;
+use antidote::Mutex;
 use serde_json::{Value, json};
 
 use crate::client::Client;

@@ -8,11 +8,12 @@ use std::collections::BTreeMap;
 use std::future::pending;
 use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
+use antidote::{Mutex, MutexGuard};
 use prost::Message as _;
 use skep_backup::{ChunkHash, chunk};
 use skep_cluster::catch_up::error::TransferError;
@@ -132,7 +133,7 @@ pub struct Cache(Mutex<BTreeMap<ChunkHash, Vec<u8>>>);
 
 impl Cache {
     fn chunks(&self) -> MutexGuard<'_, BTreeMap<ChunkHash, Vec<u8>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -3,9 +3,10 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::Mutex;
 use skep_log::testkit::{self, MemFiles};
 use skep_log::{Drive, GroupId, GroupLog, LogOptions, LogStatus, LogStore};
 use tokio::sync::Notify;
@@ -79,10 +80,6 @@ pub struct Disk {
     is_behind: bool,
     /// Whether the files were damaged; then errors are expected until the log is complete again.
     damaged: bool,
-}
-
-fn lock(condition: &Mutex<Condition>) -> MutexGuard<'_, Condition> {
-    condition.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Disk {
@@ -167,7 +164,7 @@ impl Disk {
             writing.abort();
             log.abandon();
         }
-        lock(&self.condition).slow = false;
+        self.condition.lock().slow = false;
     }
 
     /// Whether a sync has failed: the log then accepts nothing until it is opened again.
@@ -212,7 +209,7 @@ impl Disk {
             // A node does not start on a full disk until an operator frees space.
             return;
         }
-        lock(&self.condition).slow = disk_fault == DiskFault::Slow;
+        self.condition.lock().slow = disk_fault == DiskFault::Slow;
         self.files.set_faults(testkit::Faults {
             space_left: match disk_fault {
                 DiskFault::Full(bytes) => Some(bytes),
@@ -226,7 +223,7 @@ impl Disk {
     /// Ends all faults.
     pub fn calm(&mut self) {
         self.disk_fault(DiskFault::None);
-        lock(&self.condition).slow_sync = 0;
+        self.condition.lock().slow_sync = 0;
     }
 }
 
@@ -235,7 +232,7 @@ async fn write(log: LogStore, work: Arc<Notify>, condition: Arc<Mutex<Condition>
     loop {
         work.notified().await;
         loop {
-            let takes = lock(&condition).sync_time();
+            let takes = condition.lock().sync_time();
             sleep(takes).await;
             pauses.awake().await;
             if log.drive() {

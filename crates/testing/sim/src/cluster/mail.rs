@@ -1,8 +1,8 @@
 //! Events that consensus sends to the simulated world, in order.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use antidote::{Mutex, MutexGuard};
 use skep_partition::{ConsensusEvent, Event, LocalPosition};
 use skep_raft::RaftNode;
 use skep_state::MemoryStore;
@@ -39,7 +39,7 @@ pub struct Mailbox {
 
 impl Mailbox {
     fn waiting(&self) -> MutexGuard<'_, VecDeque<Mail>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting.lock()
     }
 
     /// Adds an event.

@@ -9,11 +9,12 @@
 
 use std::collections::BTreeMap;
 use std::future::pending;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
+use antidote::{Mutex, MutexGuard};
 use skep_cluster::catch_up::Transfers;
 use skep_log::{GroupId, GroupLog};
 use skep_protocol::PartitionId;
@@ -152,7 +153,7 @@ impl Network {
     }
 
     pub(super) fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     fn shared(&self) -> Arc<Network> {

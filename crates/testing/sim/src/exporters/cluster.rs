@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use parking_lot::Mutex;
+use antidote::Mutex;
 use skep_exporter::{
     Available, Checkpoint, CommittedLog, Decider, Descent, ExportError, Feed, Filter, Gap, Monitor,
     OtherReplica, OtherReplicas, Phase, Policy, Progress, Publisher, Retained, SinkKind, Source,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
-use parking_lot::Mutex;
+use antidote::Mutex;
 use skep_exporter::{
     ArchiveReader, ArchivedBatch, Checkpoint, CheckpointStore, Descent, Election, Epochs, Lineage,
     Progress, Relation, StoredCheckpoint,

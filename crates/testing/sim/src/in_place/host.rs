@@ -1,13 +1,14 @@
 //! The clock, peers and disk of a simulated broker. Each call becomes an event of the simulation.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Wake, Waker};
 use std::time::Duration;
 
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, Either, pending, select};
+use antidote::{Mutex, MutexGuard};
 use skep_admin::orders::{self, Order, Report};
 use skep_admin::{Estimate, Point, PreviousData, Reply, RequestError, Selection};
 use skep_backup::Cancel;
@@ -135,7 +136,7 @@ impl Process {
     }
 
     pub fn memory(&self) -> MutexGuard<'_, Memory> {
-        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
+        self.memory.lock()
     }
 
     /// Acts on the simulation after a random delay.

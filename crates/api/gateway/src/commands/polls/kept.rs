@@ -7,8 +7,9 @@
 //! them and returns their jobs.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use antidote::{Mutex, MutexGuard};
 use skep_protocol::values::JobBatch;
 use tokio::sync::Notify;
 use tokio::time::sleep;
@@ -51,8 +52,7 @@ fn for_any_number(wanted: &JobBatch) -> JobBatch {
 
 impl Kept {
     fn entries(&self) -> MutexGuard<'_, BTreeMap<WorkerKey, Entry>> {
-        // Every change leaves the map consistent.
-        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
+        self.entries.lock()
     }
 
     pub(super) fn put(&self, worker: WorkerKey, wanted: &JobBatch, left: Left) {

@@ -1,6 +1,5 @@
 //! Reads the facts that `skep_ownership` decides on.
 
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use futures::future::OptionFuture;
@@ -226,11 +225,7 @@ impl OwnedStore {
         session: &WriterSession,
         written: Option<u64>,
     ) -> Result<Succession, BackupError> {
-        let known = || {
-            self.succession
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-        };
+        let known = || self.succession.lock();
         if let Some(revision) = written.filter(|_| known().0 != session.id) {
             let found = succession(&*self.store, &self.sessions.own, revision, session).await?;
             *known() = (session.id.clone(), found);

@@ -128,7 +128,7 @@ pub async fn broker(
 /// Returns the number of its timeline.
 async fn owns(broker: &OwnedStore) -> u32 {
     broker.require(Access::Write).await.unwrap();
-    broker.timeline().lock().unwrap().number
+    broker.timeline().lock().number
 }
 
 async fn refusal(broker: &OwnedStore) -> String {
@@ -239,8 +239,7 @@ async fn a_displaced_owner_only_completes_its_archive() {
 
 #[tokio::test(start_paused = true)]
 async fn timelines_with_one_number_in_two_stores_have_different_ids() {
-    let [first, second] =
-        [owned().await.1, owned().await.1].map(|it| *it.timeline().lock().unwrap());
+    let [first, second] = [owned().await.1, owned().await.1].map(|it| *it.timeline().lock());
     assert!(first.number == second.number && first.id != second.id);
 }
 

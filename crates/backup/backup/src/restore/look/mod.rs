@@ -9,10 +9,11 @@
 
 mod pairs;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use futures::future::try_join_all;
+use antidote::Mutex;
 use skep_blob::BlobRef;
 
 pub use self::pairs::SortedPairs;
@@ -137,8 +138,8 @@ impl Look {
         Ok(wanted)
     }
 
-    fn kept(&self) -> std::sync::MutexGuard<'_, Kept> {
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+    fn kept(&self) -> antidote::MutexGuard<'_, Kept> {
+        self.kept.lock()
     }
 
     async fn fetch(&self, number: usize) -> Result<Arc<SortedPairs>, RestoreError> {

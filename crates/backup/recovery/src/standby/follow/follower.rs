@@ -4,9 +4,10 @@
 //! is applied only if the cursor is still the one that it was planned for.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use skep_backup::history::{Planner, Rebase, Recorded, Search, key_ceiling, other_part};
 use skep_backup::journal::{Cursor, RecentSegments, Step};
 use skep_backup::{Cancel, RestoreError, RetryPolicy};
@@ -180,10 +181,7 @@ impl Follower {
     }
 
     pub(super) fn control(&self) -> MutexGuard<'_, Control> {
-        self.0
-            .control
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.0.control.lock()
     }
 
     /// Reads the history, unless the last reading is younger than `age` and has the last revision.

@@ -10,7 +10,7 @@ use skep_identity::{ADMIN, Entry, Kind};
 use skep_system::clock::now_ms;
 
 use crate::identity::Identity;
-use crate::standby::data::{StandbyData, lock};
+use crate::standby::data::StandbyData;
 use crate::standby::limits::GRANT_MS;
 use crate::standby::newest_identity::Grant;
 
@@ -50,7 +50,7 @@ impl StandbyData {
             None => {}
         }
         let until_ms = now_ms() + GRANT_MS;
-        lock(&self.identity.served).grant = Some(Grant { entries, until_ms });
+        self.identity.served.lock().grant = Some(Grant { entries, until_ms });
         Ok(())
     }
 }

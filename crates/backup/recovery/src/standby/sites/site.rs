@@ -4,9 +4,10 @@
 mod promotion;
 mod switchover;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use skep_admin::layout::Layout;
 use skep_admin::standby::{ChangeOutcome, ChangeReport, RoleChange};
 use skep_admin::standby_steps::{Point, Report, Step};
@@ -116,8 +117,7 @@ impl Site {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        // Every change leaves the value consistent.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// The role change that this broker runs, or its last failed one.

@@ -7,9 +7,10 @@
 mod beat;
 mod poll;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use skep_admin::standby::{ChangeOutcome, ChangeReport, SiteRole, StandbyStatus};
 use skep_admin::{Reply, RequestError};
 use skep_backup::history::{Cause, Head, History, Planner, Search, Timeline, other_part};
@@ -126,8 +127,7 @@ impl Watch {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        // Every change leaves the value consistent.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     fn view(&self) -> Option<(Arc<Head>, String)> {

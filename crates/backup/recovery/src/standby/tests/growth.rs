@@ -182,7 +182,7 @@ async fn a_standby_grows_in_place_and_seals_like_a_restore() {
             data.cursor().map(|at| CutId(at.cut)),
             Some(CutId(cut(batch)))
         );
-        assert_eq!((data.token(), lock(&data.record).generation), (token, 1));
+        assert_eq!((data.token(), data.record.lock().generation), (token, 1));
         site.assert_seals_like_a_restore(data, &point).await;
     }
 }

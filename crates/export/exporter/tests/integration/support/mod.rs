@@ -189,7 +189,7 @@ impl Place {
             files_max: self.files_max,
             series: 1_795_527_404_123,
             broker_version: "8.6.0",
-            timeline: Arc::new(TimelineName { number: 3, id: 7 }.into()),
+            timeline: Arc::new(antidote::Mutex::new(TimelineName { number: 3, id: 7 })),
         });
         let source = Source {
             partition: PartitionId(1),
