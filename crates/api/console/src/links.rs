@@ -10,7 +10,7 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b
 
 /// The console's address for one of Operate or Tasklist; `None` for any other, and for their APIs.
 pub fn redirect(path: &str, query: &str) -> Option<String> {
-    let query = Query::parse(query);
+    let query = Query::parse(query).ok()?;
     let parameter = |names: &[&str]| {
         let mut pairs = query.pairs();
         pairs

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-use axum::http::StatusCode;
 use antidote::Mutex;
+use axum::http::StatusCode;
 use skep_protocol::Tenant;
 use skep_system::histogram::{Bounds, Histogram, Seen};
 use tonic::Code;

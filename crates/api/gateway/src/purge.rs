@@ -3,9 +3,9 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use antidote::Mutex;
 use futures::future::try_join_all;
 use jiff::Timestamp;
-use antidote::Mutex;
 use skep_admin::{Admin, GetPurgeStatus, PurgeStatus, Reply, RequestError};
 use skep_dispatch::Brokers;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;

@@ -361,11 +361,14 @@ fn is_view(path: &str) -> bool {
 
 /// A value behind the question mark.
 fn parameter(head: &Parts, name: &str) -> Option<String> {
-    Query::parse(head.uri.query()?).get(name).map(str::to_owned)
+    Query::parse(head.uri.query()?)
+        .ok()?
+        .get(name)
+        .map(str::to_owned)
 }
 
 fn of_form(body: &[u8]) -> Option<Credentials> {
-    let form = Query::parse(body);
+    let form = Query::parse(body).ok()?;
     Some(Credentials {
         username: form.get("username")?.to_owned(),
         password: form.get("password")?.to_owned(),

@@ -144,7 +144,8 @@ pub async fn show_newer(State(admin): State<Arc<dyn Admin>>, Path(id): Path<Stri
 /// `GET /actuator/backups`; with `?all=true`, base backups too.
 pub async fn list(State(admin): State<Arc<dyn Admin>>, RawQuery(query): RawQuery) -> Response {
     // As in Zeebe, other parameters are ignored.
-    let has_bases = match skep_text::Query::parse(query.unwrap_or_default()).flag("all") {
+    let query = skep_text::Query::parse(query.unwrap_or_default());
+    let has_bases = match query.and_then(|query| query.flag("all")) {
         Ok(has_bases) => has_bases,
         Err(error) => return message(StatusCode::BAD_REQUEST, &error.to_string()),
     };

@@ -118,7 +118,8 @@ pub async fn discard(
 /// `PATCH /v2/mode`. Camunda's brokers need a recovery mode for a restore. Skep's serve until they
 /// switch, so this changes nothing.
 pub async fn mode(RawQuery(query): RawQuery) -> Response {
-    match skep_text::Query::parse(query.unwrap_or_default()).get("mode") {
+    let query = skep_text::Query::parse(query.unwrap_or_default()).ok();
+    match query.as_ref().and_then(|query| query.get("mode")) {
         Some("RECOVERING" | "PROCESSING") => no_content(Ok(())),
         _ => message(StatusCode::BAD_REQUEST, "mode is RECOVERING or PROCESSING"),
     }

@@ -15,11 +15,13 @@ pub fn read<T>(
     known: &[&str],
     values: impl FnOnce(&Query) -> Result<T, QueryError>,
 ) -> Reply<T> {
-    let mut query = Query::parse(text.unwrap_or_default());
-    query.remove(PHYSICAL_TENANT);
-    // Camunda's documentation has both spellings.
-    query.rename("dry-run", DRY_RUN);
-    let read = query.require_known(known).and_then(|()| values(&query));
+    let read = Query::parse(text.unwrap_or_default()).and_then(|mut query| {
+        query.remove(PHYSICAL_TENANT);
+        // Camunda's documentation has both spellings.
+        query.rename("dry-run", DRY_RUN);
+        query.require_known(known)?;
+        values(&query)
+    });
     read.map_err(|error| RequestError::Invalid(format!("{error}. Nothing was executed")))
 }
 

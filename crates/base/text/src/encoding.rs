@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+use encoding_rs::{Encoding, REPLACEMENT, UTF_8, UTF_16BE, UTF_16LE};
 
 /// Why a file is not text. The message follows the name of the file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -34,6 +34,9 @@ pub enum DecodeError {
         /// The first line that is not ASCII.
         line: usize,
     },
+    /// It declares an encoding for which there is no decoder.
+    #[error("line 1 declares an encoding that is not supported; save it as UTF-8")]
+    Unsupported,
 }
 
 /// The text of a file in UTF-8, or in UTF-16 with a byte order mark.
@@ -57,8 +60,20 @@ pub fn decode_xml(bytes: &[u8]) -> Result<Cow<'_, str>, DecodeError> {
         Some(at) if str::from_utf8(bytes).is_ok() => Err(DecodeError::Ambiguous {
             line: last_line(&bytes[..at]),
         }),
+        // The Encoding Standard takes this name for Windows-1252, which would be a guess.
+        Some(at) if declares_ascii(bytes) => Err(DecodeError::Invalid {
+            line: last_line(&bytes[..at]),
+            encoding: "US-ASCII",
+        }),
+        _ if declared == REPLACEMENT => Err(DecodeError::Unsupported),
         _ => decode_as(declared, bytes),
     }
+}
+
+fn declares_ascii(bytes: &[u8]) -> bool {
+    let declaration = bytes.split(|byte| *byte == b'>').next();
+    let declaration = String::from_utf8_lossy(declaration.unwrap_or_default()).to_lowercase();
+    declaration.contains("ascii") || declaration.contains("ansi_x3.4")
 }
 
 fn decode_as<'a>(
@@ -162,5 +177,21 @@ mod tests {
         let bytes = Vec::from_iter(text.chars().map(|letter| letter as u8));
         let error = decode_xml(&bytes).unwrap_err().to_string();
         assert_eq!(error, "line 2 is not valid UTF-8; save it as UTF-8");
+    }
+
+    #[test]
+    fn a_declared_encoding_stands_for_no_other() {
+        for (label, error) in [
+            ("US-ASCII", "line 2 is not valid US-ASCII"),
+            ("ANSI_X3.4-1968", "line 2 is not valid US-ASCII"),
+            ("ISO-2022-KR", "line 1 declares an encoding that is not"),
+        ] {
+            let text = declaring(label, "Größe");
+            let bytes = Vec::from_iter(text.chars().map(|letter| letter as u8));
+            let message = decode_xml(&bytes).unwrap_err().to_string();
+            assert!(message.starts_with(error), "{message}");
+        }
+        let plain = declaring("US-ASCII", "size");
+        assert_eq!(decode_xml(plain.as_bytes()).unwrap(), plain);
     }
 }

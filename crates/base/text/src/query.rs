@@ -8,6 +8,9 @@ use std::str::FromStr;
 /// Why a query string is refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum QueryError {
+    /// Replacing its invalid bytes would make different values equal.
+    #[error("The query is not UTF-8. Encode its values as UTF-8 before escaping them")]
+    NotUtf8,
     /// A value has the wrong type.
     #[error("The value for {name} is '{value}' but must be {expected}")]
     Invalid {
@@ -37,8 +40,11 @@ pub struct Query(Vec<(String, String)>);
 
 impl Query {
     /// Decodes the text after the question mark, or the body of a form.
-    pub fn parse(text: impl AsRef<[u8]>) -> Query {
-        Query(form_urlencoded::parse(text.as_ref()).into_owned().collect())
+    pub fn parse(text: impl AsRef<[u8]>) -> Result<Query, QueryError> {
+        let decoded = percent_encoding::percent_decode(text.as_ref()).decode_utf8();
+        decoded.map_err(|_| QueryError::NotUtf8)?;
+        let pairs = form_urlencoded::parse(text.as_ref());
+        Ok(Query(pairs.into_owned().collect()))
     }
 
     /// The names and values.
@@ -126,7 +132,7 @@ mod tests {
 
     #[test]
     fn names_and_values_are_decoded() {
-        let query = Query::parse("job%54ype=a+b%2Bc&empty&&n=7");
+        let query = Query::parse("job%54ype=a+b%2Bc&empty&&n=7").unwrap();
         assert_eq!(query.get("jobType"), Some("a b+c"));
         assert_eq!(query.get("empty"), Some(""));
         assert_eq!(query.value("n", "a number"), Ok(Some(7)));
@@ -135,7 +141,7 @@ mod tests {
 
     #[test]
     fn a_flag_is_never_false_by_mistake() {
-        let soft = |text| Query::parse(text).flag("soft").ok();
+        let soft = |text| Query::parse(text).unwrap().flag("soft").ok();
         for text in ["soft=true", "soft=True", "soft=true&soft=true"] {
             assert_eq!(soft(text), Some(true), "{text}");
         }
@@ -147,8 +153,15 @@ mod tests {
 
     #[test]
     fn an_unknown_parameter_is_named_with_the_known_ones() {
-        let error = Query::parse("a=1&B=2").require_known(&["a", "b"]);
+        let error = Query::parse("a=1&B=2").unwrap().require_known(&["a", "b"]);
         let text = "The parameter 'B' is not valid here; this request takes a, b";
         assert_eq!(error.map_err(|it| it.to_string()), Err(text.to_owned()));
+    }
+
+    #[test]
+    fn invalid_bytes_are_not_replaced() {
+        for text in [&b"id=M%FCller"[..], b"id=M\xfcller", b"%C3=%BC"] {
+            assert_eq!(Query::parse(text), Err(QueryError::NotUtf8));
+        }
     }
 }

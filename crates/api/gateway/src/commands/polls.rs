@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures::{FutureExt, StreamExt, stream};
 use antidote::Mutex;
+use futures::{FutureExt, StreamExt, stream};
 use skep_dispatch::{BrokerError, Undelivered};
 use skep_protocol::values::{ActivatedJob, JobBatch};
 use skep_protocol::{Command, JobIntent, Key, PartitionId};

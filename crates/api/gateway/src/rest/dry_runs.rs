@@ -318,18 +318,21 @@ mod tests {
     fn a_misspelt_dry_run_is_refused_and_not_ignored() {
         for query in ["", "a=b", "dryRun=false", "a&dryRun=false&dryRun=false"] {
             assert_eq!(
-                is_wanted(&Query::parse(query), &[DRY_RUN]),
+                is_wanted(&Query::parse(query).unwrap(), &[DRY_RUN]),
                 Ok(false),
                 "{query}"
             );
         }
         for query in ["dryRun=true", "a=b&dryRun=true", "dry%52un=TRUE"] {
             assert_eq!(
-                is_wanted(&Query::parse(query), &[DRY_RUN]),
+                is_wanted(&Query::parse(query).unwrap(), &[DRY_RUN]),
                 Ok(true),
                 "{query}"
             );
-            assert!(is_wanted(&Query::parse(query), &[]).is_err(), "{query}");
+            assert!(
+                is_wanted(&Query::parse(query).unwrap(), &[]).is_err(),
+                "{query}"
+            );
         }
         for query in [
             "dryRun",
@@ -341,7 +344,7 @@ mod tests {
             "dryRun=true&dryRun=false",
         ] {
             assert!(
-                is_wanted(&Query::parse(query), &[DRY_RUN]).is_err(),
+                is_wanted(&Query::parse(query).unwrap(), &[DRY_RUN]).is_err(),
                 "{query}"
             );
         }

@@ -15,12 +15,12 @@ use std::convert::Infallible;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use antidote::Mutex;
 use axum::body::{Body, Bytes};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
 use futures::stream::{FuturesUnordered, unfold};
-use antidote::Mutex;
 use serde_json::{Value, json};
 use skep_dispatch::{Brokers, Queries, QueryError};
 use skep_protocol::{Key, PartitionId};

@@ -224,7 +224,7 @@ pub fn serve_route(
 
 /// Handlers read the first value of a parameter, so another one would be ignored.
 fn read_query(text: &str, known: &[&str]) -> Result<Query, Problem> {
-    let query = Query::parse(text);
+    let query = Query::parse(text)?;
     known
         .iter()
         .try_for_each(|name| query.require_single(name))?;

@@ -117,7 +117,11 @@ impl RequestFilter for Guard {
             let text = "The Host header is not allowed (DNS rebinding protection). Use localhost or an IP address, or add the name to server.allowedHosts";
             return Some(refuse(head, StatusCode::FORBIDDEN, text));
         }
-        if let Some(id) = other_tenant(head) {
+        let query = match skep_text::Query::parse(head.uri.query().unwrap_or_default()) {
+            Ok(query) => query,
+            Err(error) => return Some(refuse(head, StatusCode::BAD_REQUEST, &error.to_string())),
+        };
+        if let Some(id) = other_tenant(&query) {
             let text = format!("There is no physical tenant '{id}', only 'default'");
             return Some(refuse(head, StatusCode::NOT_FOUND, &text));
         }
@@ -285,11 +289,10 @@ fn is_forged(head: &Parts) -> bool {
 }
 
 /// The physical tenant that a request selects, unless it is the only one.
-fn other_tenant(head: &Parts) -> Option<String> {
-    let query = skep_text::Query::parse(head.uri.query()?);
+fn other_tenant(query: &skep_text::Query) -> Option<&str> {
     let mut pairs = query.pairs();
     let other = pairs.find(|(name, id)| *name == crate::query::PHYSICAL_TENANT && *id != "default");
-    other.map(|(_, id)| id.to_owned())
+    other.map(|(_, id)| id)
 }
 
 fn find(paths: &[(&str, Endpoint)], path: &str) -> Option<Endpoint> {

@@ -80,7 +80,8 @@ impl Parameter {
 
 /// Whether a query asks for force.
 pub fn is_forced(query: Option<&str>) -> bool {
-    skep_text::Query::parse(query.unwrap_or_default()).flag(Parameter::Force.name()) == Ok(true)
+    let query = skep_text::Query::parse(query.unwrap_or_default());
+    query.and_then(|query| query.flag(Parameter::Force.name())) == Ok(true)
 }
 
 pub struct Query {
