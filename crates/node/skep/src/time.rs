@@ -50,6 +50,19 @@ pub fn future(text: &str) -> Result<Timestamp, String> {
     Ok(point(text, &ZonedDateTime::now(), Unsigned::Future)?.time)
 }
 
+/// Parses a new due date. A time of day that has passed may mean tomorrow, and is refused.
+pub fn due(text: &str) -> Result<Timestamp, String> {
+    due_at(text, &ZonedDateTime::now())
+}
+
+fn due_at(text: &str, now: &ZonedDateTime) -> Result<Timestamp, String> {
+    let time = point(text, now, Unsigned::Future)?.time;
+    match time < now.timestamp() && time_of_day(text.trim()).is_some() {
+        true => Err("that time has passed today. Add the date, or write now".to_owned()),
+        false => Ok(time),
+    }
+}
+
 /// Parses an instant, a local date or time, a time of today, or a distance from now.
 pub fn point(text: &str, now: &ZonedDateTime, unsigned: Unsigned) -> Result<Point, String> {
     let text = text.trim();
@@ -104,6 +117,14 @@ fn local(text: &str, now: &ZonedDateTime) -> Result<Timestamp, String> {
         "expected a time such as 2026-12-18T14:03:07+01:00, '2026-12-18 14:03', 2026-12-18, 14:03, \
          '10 minutes ago' or now",
     )?;
+    // A machine without any zone has UTC, but a misspelt name must not.
+    if now.time_zone().is_unknown()
+        && let Some(name) = std::env::var_os("TZ")
+    {
+        return Err(format!(
+            "TZ is {name:?}, which is not a time zone. Correct it, or add an offset to the time"
+        ));
+    }
     let time = now.time_zone().to_ambiguous_timestamp(read).unambiguous();
     time.map_err(|_| {
         format!(
@@ -186,6 +207,15 @@ mod tests {
         assert_eq!(shift("-30m"), Ok(SignedDuration::from_mins(-30)));
         for text in ["10", "0x1d", "-5s", "00:10:00", "1 month"] {
             assert!(duration(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_due_date_is_not_a_time_of_day_that_has_passed() {
+        let now = "2026-12-18T14:30:00+01:00[Europe/Berlin]".parse().unwrap();
+        assert!(due_at("08:00", &now).unwrap_err().contains("has passed"));
+        for text in ["18:00", "now", "2026-12-18 08:00"] {
+            assert!(due_at(text, &now).is_ok(), "{text}");
         }
     }
 }

@@ -36,7 +36,7 @@ pub enum Verb {
     #[command(group = ArgGroup::new("change").required(true).args(["to", "by"]))]
     Reschedule {
         /// The new due date: 18:00, 2026-12-24T18:00Z, or a time from now such as 2h
-        #[arg(long, value_name = "TIME", value_parser = time::future, allow_hyphen_values = true)]
+        #[arg(long, value_name = "TIME", value_parser = time::due, allow_hyphen_values = true)]
         to: Option<Timestamp>,
         /// Shift each due date, such as by 3d or -30m
         #[arg(long, value_name = "TIME", value_parser = time::shift, allow_hyphen_values = true)]
@@ -126,7 +126,10 @@ pub async fn run(target: &Target, noun: Noun<Verb, ListArguments>) -> Result<(),
         Verb::Fire(selection) => change(target, &selection, None).await,
         Verb::Reschedule { to, by, selection } => {
             let changeset = match to {
-                Some(to) => json!({"dueDate": to.to_string()}),
+                Some(to) => {
+                    eprintln!("New due date: {to:.0}");
+                    json!({"dueDate": to.to_string()})
+                }
                 None => json!({"shift": by.map(|by| by.as_millis())}),
             };
             change(target, &selection, Some(changeset)).await

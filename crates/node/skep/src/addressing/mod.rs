@@ -84,8 +84,14 @@ impl Target {
             grpc_has_tls: insecure.map_or(has_authority, |insecure| !insecure),
             rest_has_tls: has_authority,
         };
+        let named = named::all(&given, variable, schemes);
+        let mut selecting = named.iter().filter(|it| it.origin == named[0].origin);
+        if let Some(list) = selecting.find(|it| shown(&it.url).contains(',')) {
+            let text = format!("{} takes one address, not a list", list.name);
+            return Err(Failure::new(Code::Usage, text));
+        }
         Ok(Target {
-            named: named::all(&given, variable, schemes),
+            named,
             tls: given.tls,
             credentials: given.credentials,
             schemes,
@@ -300,5 +306,15 @@ mod tests {
         ] {
             assert_eq!(seeds(options, variables), expected, "{options} {variables}");
         }
+    }
+
+    #[test]
+    fn a_list_of_addresses_is_a_usage_error() {
+        let given = ConnectionArguments {
+            address: Some("a:1,b:1".to_owned()),
+            ..ConnectionArguments::default()
+        };
+        let failure = Target::new(given, Intent::default(), |_| None).err();
+        assert_eq!(failure.map(|it| it.code()), Some(Code::Usage));
     }
 }

@@ -12,7 +12,7 @@ use crate::{output, text};
 
 /// Checks the store that the arguments name.
 pub async fn run(source: &BackupSource<'_>) -> Result<(), Failure> {
-    let (store, broker) = Store::find(source, Proof::None).await?;
+    let (store, broker) = Store::find(source, Proof::IfReachable).await?;
     let is_of_broker = !matches!(source.store, Some(Some(_)));
     if is_of_broker && broker.is_drill {
         return Err(Failure::new(Code::Usage, skep_recovery::drill::REFUSAL));

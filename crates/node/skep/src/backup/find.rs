@@ -8,18 +8,15 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 use skep_admin::instances::{Instance, Mode, PointKind, Report, RestorePoint};
+use skep_recovery::instances::Limits;
 
 pub use self::arguments::{FindArguments, PastArguments, instance_key};
 pub use self::backend::{local_store, prepare};
 use crate::backup::source::BackupSource;
 use crate::failure::Failure;
-use crate::rest::Api;
+use crate::rest::{Api, pager};
 use crate::{output, table, text};
 
-/// About a screen.
-const TABLE_ROWS: u32 = 50;
-/// The most that a broker finds in one run.
-const JSON_ROWS: u32 = 10_000;
 /// Elements that are shown of an instance.
 const ELEMENTS_SHOWN: usize = 5;
 /// Distinct warnings that are shown.
@@ -28,17 +25,25 @@ const WARNINGS_SHOWN: usize = 20;
 /// `skep backup find`.
 pub async fn find(source: &BackupSource<'_>, arguments: FindArguments) -> Result<(), Failure> {
     let store = local_store(source).await?;
-    let limit = arguments
-        .limit
-        .unwrap_or(if source.json { JSON_ROWS } else { TABLE_ROWS });
+    let limits = match store {
+        Some(_) => Limits::STANDALONE,
+        None => Limits::BROKER,
+    };
+    let limit = match arguments.limit {
+        Some(pager::ALL) => limits.instances,
+        Some(limit) => limit,
+        None if source.json => Limits::BROKER.instances,
+        None => pager::TABLE_ROWS,
+    };
     let mut selection = arguments.past.selection(Mode::Find, &arguments.keys);
     selection.filter.tenant_id = arguments.tenant;
     selection.timeline = arguments.timeline;
     // One more than is shown tells whether there are more.
-    selection.limit = Some(limit + 1);
+    selection.limit = Some(u32::try_from(limit + 1).unwrap_or(u32::MAX));
     let (mut report, _) = prepare(store, Api::connect(source.target).await, selection).await?;
-    let is_more = report.instances.len() > limit as usize;
-    report.instances.truncate(limit as usize);
+    arguments.past.warn_if_earlier(&report);
+    let is_more = report.instances.len() > limit;
+    report.instances.truncate(limit);
     if is_more && source.json {
         eprintln!(
             "warning: the output is incomplete: it has the first {limit} instances. Raise --limit, or narrow the options"

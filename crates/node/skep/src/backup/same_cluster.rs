@@ -15,8 +15,6 @@ use crate::failure::{Code, Failure};
 /// Whether the selected cluster has to confirm that a configured store is its own.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Proof {
-    /// No: the store may be one that it does not use yet.
-    None,
     /// If it answers. The store of a lost cluster is needed most.
     IfReachable,
     /// Also if it does not answer, since the store will be changed. The broker that the

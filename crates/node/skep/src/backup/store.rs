@@ -84,7 +84,7 @@ impl Store {
         if !is_configured && dev_folder::is_own_store(&store) {
             let ours = async || Store::at(&store, config.clone())?.list().await;
             same_cluster::refuse_foreign_dev_store(source.target, &config, ours).await?;
-        } else if source.target.is_named() && proof != Proof::None {
+        } else if source.target.is_named() {
             let ours = Store::at(&store, config.clone())?;
             let (location, list) = (ours.location(), async || ours.list().await);
             same_cluster::refuse_foreign(source.target, &config, &location, list, proof).await?;

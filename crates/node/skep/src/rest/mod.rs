@@ -13,6 +13,7 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use skep_protocol::Tenant;
 use tokio::time::{Instant, sleep};
 
 use crate::addressing::{ApiKind, Target};
@@ -131,8 +132,28 @@ impl Api {
     /// The same for the chosen tenant, if one is chosen.
     pub async fn of_tenant(target: &Target, tenant: &TenantFilter) -> Result<Api, Failure> {
         let mut api = Api::connect(target).await?;
+        if let Some(id) = &tenant.id {
+            api.require_membership(id).await?;
+        }
         api.tenant.clone_from(&tenant.id);
         Ok(api)
+    }
+
+    /// A search in a misspelt tenant would succeed, and find nothing.
+    async fn require_membership(&self, tenant: &str) -> Result<(), Failure> {
+        let me = self.get("/authentication/me").await?;
+        let listed = me["tenants"].as_array().into_iter().flatten();
+        let ids = Vec::from_iter(listed.filter_map(|it| field(it, "tenantId")));
+        // Without sign-in, no tenant is stored.
+        if ids.contains(&tenant) || ids.is_empty() && tenant == Tenant::DEFAULT_ID {
+            return Ok(());
+        }
+        let own = match ids.is_empty() {
+            true => String::new(),
+            false => format!(". Your tenants: {}", ids.join(", ")),
+        };
+        let text = format!("tenant '{tenant}' does not exist, or you are not a member of it{own}");
+        Err(Failure::new(Code::NotFound, text))
     }
 
     /// The same with other credentials than those of the target.

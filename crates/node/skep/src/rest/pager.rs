@@ -13,7 +13,7 @@ pub const ALL: usize = usize::MAX;
 /// The most items that a page may have.
 const PAGE: usize = 10_000;
 /// About a screen.
-const TABLE_ROWS: usize = 50;
+pub const TABLE_ROWS: usize = 50;
 /// The rows are held in memory, some kilobytes each.
 const JSON_ROWS: usize = 100_000;
 
@@ -32,7 +32,8 @@ impl LimitArguments {
     }
 }
 
-fn limit(text: &str) -> Result<usize, &'static str> {
+/// Parses `--limit`.
+pub fn limit(text: &str) -> Result<usize, &'static str> {
     let number = text.parse().ok().filter(|number| *number > 0);
     let limit = number.or((text == "all").then_some(ALL));
     limit.ok_or("expected a number from 1 on, or all")

@@ -91,6 +91,7 @@ pub async fn run(target: &Target, arguments: &InstancesArguments) -> Result<(), 
     let selection = arguments.selection();
     let api = Api::of_tenant(target, &arguments.tenant).await?;
     let (mut report, prepared) = prepare(store, Ok(api), selection).await?;
+    arguments.past.warn_if_earlier(&report);
     if !arguments.json {
         if report.instances.is_empty() && !selects_none {
             return Err(none_found(&report));

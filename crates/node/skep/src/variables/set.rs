@@ -15,6 +15,8 @@ use crate::rest::{Api, INSTANCES, hidden};
 use crate::{output, table, text};
 
 const ELEMENTS: (&str, &str) = ("element-instances", "elementInstanceKey");
+/// Before `=`, these make a comparison or a computation, such as `>=` or `+=`.
+const OPERATORS: &str = "!<>+-*/%:~?|&^";
 
 /// The end of the help.
 pub const HELP: &str = "\
@@ -49,7 +51,7 @@ fn assignment(word: &str) -> Result<(String, Box<RawValue>), String> {
         Some(quoted) => quoted.split_once("`=").ok_or(expected)?,
         None => {
             let (name, value) = word.split_once('=').ok_or(expected)?;
-            if name.trim() != name || name.ends_with(['!', '<', '>']) {
+            if name.trim() != name || name.ends_with(|last| OPERATORS.contains(last)) {
                 return Err(expected.to_owned());
             }
             if let Some((whole, _)) = name.split_once(['.', '[']) {
@@ -139,6 +141,8 @@ mod tests {
             ("customer.iban=NEW", "'customer={…}'"),
             ("items[1]=7", "'items={…}'"),
             ("amount>=5", "expected a name"),
+            ("amount+=5", "expected a name"),
+            ("amount:=5", "expected a name"),
             ("amount = 5", "expected a name"),
             ("amount==5", "not valid JSON"),
             (r#"data={"a":1"#, "not valid JSON"),

@@ -1,13 +1,18 @@
 //! Which instances of the past are wanted.
 
 use clap::Args;
-use jiff::Timestamp;
-use skep_admin::instances::{Filter, InstanceKey, Mode, Selection, Variable};
+use jiff::{SignedDuration, Timestamp};
+use skep_admin::instances::{Filter, InstanceKey, Mode, Report, Selection, Variable};
+use skep_admin::verdict::rough;
 
 use crate::backup::reference::BackupReference;
 use crate::options::{State, tenant};
+use crate::rest::pager;
 use crate::restore::choice::{RestoreChoice, restore_choice};
 use crate::time;
+
+/// A busy cluster with the continuous backup has restore points within this distance.
+const POINT_DISTANCE_MAX: SignedDuration = SignedDuration::from_secs(2);
 
 /// Which instances, and at which moment.
 #[derive(Debug, Default, Args)]
@@ -61,6 +66,21 @@ impl PastArguments {
         }
     }
 
+    /// Warns if the restore point is clearly earlier than the requested time.
+    pub fn warn_if_earlier(&self, report: &Report) {
+        let Some(RestoreChoice::At { time, .. }) = self.at else {
+            return;
+        };
+        let found_ms = report.restore_point.time_ms.cast_signed();
+        let gap = SignedDuration::from_millis(time.as_millisecond() - found_ms);
+        if gap > POINT_DISTANCE_MAX {
+            eprintln!(
+                "warning: the last restore point before {time:.0} is {} earlier. Any work in between is not included",
+                rough(gap)
+            );
+        }
+    }
+
     /// Whether it says which instances; otherwise it means all.
     pub fn is_empty(&self) -> bool {
         self.process.is_none()
@@ -89,9 +109,9 @@ pub struct FindArguments {
     /// Only in this tenant
     #[arg(long, value_name = "ID", value_parser = tenant)]
     pub tenant: Option<String>,
-    /// Maximum number of rows [default: 50, or 10000 with --json]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
-    pub limit: Option<u32>,
+    /// Maximum number of rows, or all [default: 50, or 10000 with --json]
+    #[arg(long, value_name = "N", value_parser = pager::limit)]
+    pub limit: Option<usize>,
 }
 
 fn variable(text: &str) -> Result<(String, String), String> {

@@ -10,6 +10,7 @@ use tokio::time::timeout;
 use crate::addressing::Target;
 use crate::backup::api::Api;
 use crate::backup::schedule::recovery_line;
+use crate::failure::Code;
 use crate::management::Management;
 use crate::restore::cluster::{KEPT, kept_line};
 use crate::standby;
@@ -41,6 +42,14 @@ pub async fn status_details(target: &Target, is_primary: bool) -> StatusDetails 
         };
     }
     let answer = timeout(STATUS_TIMEOUT, management.call(Method::GET, KEPT, None)).await;
+    if let Ok(Err(failure)) = &answer
+        && failure.code() == Code::Refused
+    {
+        return StatusDetails {
+            notes: vec![format!("Backups are not shown, because {failure}")],
+            verdict: None,
+        };
+    }
     let (Ok(Ok((_, body))), Ok(api)) = (answer, Api::new(target).await) else {
         return StatusDetails::default();
     };

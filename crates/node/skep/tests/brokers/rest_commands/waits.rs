@@ -31,7 +31,9 @@ fn a_job_type_is_marked_until_a_worker_polls() {
         r"no worker polls for this job type: skep workers 'bake it'\''s'",
     );
     assert_eq!(site.json(&["workers", "bake*"])[0]["waiting"], 1);
-    assert!(site.json(&words("workers --tenant other")).is_empty());
+    assert_eq!(site.json(&words("workers --tenant <default>")).len(), 1);
+    let (_, refusal) = site.place.fails(&words("workers --tenant other"));
+    assert!(refusal.contains("'other' does not exist"), "{refusal}");
 
     let poll = json!({"type": name, "worker": "oven", "timeout": 60_000, "maxJobsToActivate": 1});
     site.post("/jobs/activation", &poll);
