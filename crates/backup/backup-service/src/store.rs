@@ -17,9 +17,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use futures::StreamExt;
 use open::open_for_broker;
-use antidote::{Mutex, MutexGuard};
 use skep_backup::RetryPolicy;
 use skep_backup::history::refresh_caches;
 use skep_blob::{BlobRef, GuardedStore, probe, refuse_if_sealed};

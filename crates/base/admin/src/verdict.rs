@@ -73,7 +73,7 @@ impl Facts {
         let is_replicated = self.replication_factor >= 3;
         let can_lose_broker = match &self.members {
             _ if !is_replicated || self.is_primary && !is_led => Some(false),
-            Some(members) => Some(members.iter().all(|it| it.safe_to_stop || !it.connected)),
+            Some(members) => Some(members.iter().all(|it| self.can_lose(it, members))),
             None => None,
         };
         let fixed = |cause: &str, command: &str| Some((cause.to_owned(), command.to_owned()));
@@ -93,6 +93,17 @@ impl Facts {
             cause,
             command,
         }
+    }
+
+    /// A full broker still votes, so its peers are safe to stop, but as a leader it refuses new work.
+    fn can_lose(&self, member: &MemberStatus, members: &[MemberStatus]) -> bool {
+        let is_full =
+            |id| (self.conditions.iter()).any(|(node, it)| *node == id && it.is(Kind::DiskFull));
+        let has_successor = |partition| {
+            let mut others = members.iter().filter(|it| it.broker_id != member.broker_id);
+            others.any(|it| it.votes.contains(partition) && !is_full(it.broker_id))
+        };
+        !member.connected || member.safe_to_stop && member.leads.iter().all(has_successor)
     }
 
     fn refuses_commands(&self) -> bool {
@@ -402,6 +413,19 @@ mod tests {
         ] {
             let facts = changed(|it| it.recovery = recovery);
             assert_eq!(facts.verdict().total_loss_cost, cost);
+        }
+    }
+
+    #[test]
+    fn a_leader_needs_a_follower_with_disk_space() {
+        let full = [(2, Kind::DiskFull), (1, Kind::DiskFull)];
+        for (count, can_lose) in [(1, true), (2, false)] {
+            let mut facts = three(&full[..count]);
+            for member in facts.members.iter_mut().flatten() {
+                member.votes = vec![1];
+                member.leads = Vec::from_iter((member.broker_id == 0).then_some(1));
+            }
+            assert_eq!(facts.verdict().can_lose_broker, Some(can_lose));
         }
     }
 }

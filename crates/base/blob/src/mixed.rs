@@ -9,8 +9,8 @@ mod survey;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures::future::BoxFuture;
 use antidote::{Mutex, MutexGuard};
+use futures::future::BoxFuture;
 use tokio::time::Instant;
 
 use crate::sealed::{SEALED, SETTING, any_sealed_object};

@@ -8,11 +8,11 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::Mutex;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::future;
 use futures::stream::{self, BoxStream, StreamExt};
-use antidote::Mutex;
 
 pub use crate::conformance::conforms;
 use crate::ordered::{Listing, PAGE_OBJECTS};

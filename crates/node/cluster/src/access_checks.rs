@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
 use antidote::{Mutex, MutexGuard};
+use bytes::Bytes;
 use skep_config::{BrokerConfig, ChecksConfig};
 use skep_protocol::NodeId;
 use skep_protocol::values::check;

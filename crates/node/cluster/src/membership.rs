@@ -19,9 +19,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
-use antidote::{Mutex, MutexGuard};
 use skep_admin::conditions::{Condition, Kind};
 use skep_admin::members::MemberStatus;
 use skep_admin::{Reply, RequestError};

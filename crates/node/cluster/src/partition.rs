@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
+use antidote::Mutex;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
-use antidote::Mutex;
 use skep_partition::{Event, Inbox, Inspection, Role};
 use skep_protocol::node_message::{ReplicaRole, ReplicaStatus};
 use skep_protocol::{Epoch, PartitionId};

@@ -11,9 +11,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
-use antidote::{Mutex, MutexGuard};
 use prost::Message as _;
 use skep_admin::layout::BROKERS_MAX;
 use skep_consumers::exporters::Exporters;
@@ -336,6 +336,7 @@ impl NodeHandler {
                 if let Some(nodes) = self.nodes.upgrade() {
                     nodes.learn(&status.addresses);
                     if let Some(reason) = self.view.incompatibility(from, &status) {
+                        self.view.refused(from, &reason);
                         if let Some(transport) = nodes.transport.get() {
                             transport.expel(from, reason);
                         }

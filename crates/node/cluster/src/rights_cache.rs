@@ -7,8 +7,8 @@ use std::collections::HashMap;
 use std::hash::Hash;
 use std::sync::{Arc, LazyLock, Weak};
 
-use bytes::Bytes;
 use antidote::Mutex;
+use bytes::Bytes;
 use skep_protocol::DecodeError;
 use skep_protocol::access::Rights;
 use skep_protocol::node_message::{CheckedRequest, NodeAnswer, NodeRefusal, NodeRequest};

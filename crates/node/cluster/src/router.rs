@@ -4,9 +4,9 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use antidote::{Mutex, MutexGuard};
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use antidote::{Mutex, MutexGuard};
 use skep_admin::introduction::{ApiKind, Introduction};
 use skep_dispatch::{
     BrokerError, BrokerInfo, Brokers, JobWaits, JobsAvailable, Queries, QueryError, Topology,

@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
-use bytes::Bytes;
 use antidote::{Mutex, MutexGuard};
+use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use skep_admin::conditions::Condition;
 use skep_engine::backlog::Backlog;

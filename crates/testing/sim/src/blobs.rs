@@ -3,10 +3,10 @@
 
 use std::ops::Range;
 
+use antidote::{Mutex, MutexGuard};
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::BoxStream;
-use antidote::{Mutex, MutexGuard};
 use skep_blob::{BlobMeta, BlobRef, BlobStore, PutOutcome, Result, Version};
 
 /// Path prefix of chunks.

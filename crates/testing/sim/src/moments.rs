@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
-use bytes::Bytes;
 use antidote::Mutex;
+use bytes::Bytes;
 use skep_backup::history::{Planner, Search, Wanted, find_moment, trim};
 use skep_backup::journal::{Moment, Reached, read_journal};
 use skep_backup::{RestoreError, RetryPolicy, SinkError};

@@ -19,8 +19,8 @@
 
 use std::time::SystemTime;
 
-use bytes::Bytes;
 use antidote::{Mutex, MutexGuard};
+use bytes::Bytes;
 use skep_blob::{BlobMeta, BlobStore, list_sorted};
 use tokio::time::Instant;
 

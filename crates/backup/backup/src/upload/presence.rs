@@ -14,8 +14,8 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use futures::{StreamExt, TryStreamExt, stream};
 use antidote::Mutex;
+use futures::{StreamExt, TryStreamExt, stream};
 use skep_blob::{BlobError, BlobStore};
 use skep_governor::give_way;
 use tokio::sync::oneshot;

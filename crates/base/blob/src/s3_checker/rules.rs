@@ -5,12 +5,12 @@
 
 use std::collections::BTreeMap;
 
+use antidote::Mutex;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use http::StatusCode;
 use jiff::Timestamp;
 use md5::{Digest as _, Md5};
-use antidote::Mutex;
 use ring::digest::{SHA256, digest};
 
 use super::message::Message;

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use bytes::Bytes;
 use antidote::{Mutex, MutexGuard};
+use bytes::Bytes;
 use skep_backup::ChunkHash;
 use skep_backup_service::content::SnapshotContent;
 use skep_index::given::remove;

@@ -8,8 +8,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use bytes::Bytes;
 use antidote::Mutex;
+use bytes::Bytes;
 use prost::Message;
 use skep_data_dir::EmptyStart;
 use skep_data_dir::ownership::Ownership;

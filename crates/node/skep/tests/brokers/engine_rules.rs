@@ -31,10 +31,14 @@ fn example_models_end_alike_with_a_restore() {
 
 #[test]
 #[ignore = "needs an earlier build's program: tools/previous-build"]
-fn instances_of_the_previous_release_continue() {
-    let previous = std::env::var("SKEP_PREVIOUS_PROGRAM").unwrap();
+fn instances_that_release_0_2_0_left_in_faulty_states_continue() {
+    let mut build = Command::new(repository().join("tools/previous-build"));
+    let built = build.arg("71da20f5").env_remove("RUSTC_WRAPPER").output();
+    let built = built.unwrap();
+    assert!(built.status.success(), "{}", text_of(&built));
+    let previous = String::from_utf8(built.stdout).unwrap();
     passes(
         "run_rules.py",
-        &["--previous", &previous, "tests/engine/upgrade.yaml"],
+        &["--previous", previous.trim(), "tests/engine/upgrade.yaml"],
     );
 }

@@ -159,6 +159,7 @@ fn raised_cluster_keeps_old_gateways_but_no_old_broker() {
         second,
         &format!("supports only level {}", FeatureLevel::RELEASED),
     );
+    await_status(first, |seen| seen.count("upgrade that broker") > 0);
     [embedded, standalone]
         .into_iter()
         .for_each(evaluate_conditions);

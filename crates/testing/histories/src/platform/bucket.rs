@@ -5,11 +5,11 @@ use std::ops::Range;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
+use antidote::Mutex;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::{self, BoxStream};
 use futures::{FutureExt, StreamExt, TryStreamExt};
-use antidote::Mutex;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use skep_blob::{

@@ -11,9 +11,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
-use antidote::{Mutex, MutexGuard};
 use prost::Message as _;
 use skep_backup::{ChunkHash, chunk};
 use skep_cluster::catch_up::error::TransferError;

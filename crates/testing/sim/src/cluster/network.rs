@@ -12,9 +12,9 @@ use std::future::pending;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
-use antidote::{Mutex, MutexGuard};
 use skep_cluster::catch_up::Transfers;
 use skep_log::{GroupId, GroupLog};
 use skep_protocol::PartitionId;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
-use bytes::Bytes;
 use antidote::Mutex;
+use bytes::Bytes;
 use skep_exporter::{
     Available, Checkpoint, CommittedLog, Decider, Descent, ExportError, Feed, Filter, Gap, Monitor,
     OtherReplica, OtherReplicas, Phase, Policy, Progress, Publisher, Retained, SinkKind, Source,

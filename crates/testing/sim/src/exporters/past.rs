@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
-use bytes::Bytes;
 use antidote::Mutex;
+use bytes::Bytes;
 use skep_exporter::{
     ArchiveReader, ArchivedBatch, Checkpoint, CheckpointStore, Descent, Election, Epochs, Lineage,
     Progress, Relation, StoredCheckpoint,

@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Wake, Waker};
 use std::time::Duration;
 
+use antidote::{Mutex, MutexGuard};
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, Either, pending, select};
-use antidote::{Mutex, MutexGuard};
 use skep_admin::orders::{self, Order, Report};
 use skep_admin::{Estimate, Point, PreviousData, Reply, RequestError, Selection};
 use skep_backup::Cancel;

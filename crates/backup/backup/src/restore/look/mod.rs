@@ -12,8 +12,8 @@ mod pairs;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use futures::future::try_join_all;
 use antidote::Mutex;
+use futures::future::try_join_all;
 use skep_blob::BlobRef;
 
 pub use self::pairs::SortedPairs;
