@@ -35,8 +35,18 @@ pub enum DecodeError {
         line: usize,
     },
     /// It declares an encoding for which there is no decoder.
-    #[error("line 1 declares an encoding that is not supported; save it as UTF-8")]
+    #[error(
+        "line 1 declares an encoding that is not supported; save it as UTF-8, and declare encoding=\"UTF-8\""
+    )]
     Unsupported,
+    /// A character reference stands for no character.
+    #[error(
+        "line {line} has a reference (&#…;) to half of a surrogate pair, or to no character; write the character itself"
+    )]
+    Reference {
+        /// The first such line.
+        line: usize,
+    },
 }
 
 /// The text of a file in UTF-8, or in UTF-16 with a byte order mark.
@@ -47,33 +57,54 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, DecodeError> {
 
 /// Like [`decode`], but an XML declaration may name another encoding.
 pub fn decode_xml(bytes: &[u8]) -> Result<Cow<'_, str>, DecodeError> {
-    let declared = match bytes {
+    let declaration = match bytes {
         // A declaration in UTF-16 (XML 1.0, appendix F).
         [b'<', 0, b'?', 0, ..] => return decode_as(UTF_16LE, bytes),
         [0, b'<', 0, b'?', ..] => return decode_as(UTF_16BE, bytes),
-        _ => xmldecl::parse(bytes).filter(|declared| *declared != UTF_8),
+        [b'<', b'?', b'x', b'm', b'l', space, ..] if space.is_ascii_whitespace() => {
+            let declaration = bytes.split(|byte| *byte == b'>').next();
+            String::from_utf8_lossy(declaration.unwrap_or_default()).to_lowercase()
+        }
+        _ => return decode(bytes),
     };
-    let Some(declared) = declared else {
-        return decode(bytes);
-    };
-    match bytes.iter().position(|byte| !byte.is_ascii()) {
-        Some(at) if str::from_utf8(bytes).is_ok() => Err(DecodeError::Ambiguous {
-            line: last_line(&bytes[..at]),
-        }),
-        // The Encoding Standard takes this name for Windows-1252, which would be a guess.
-        Some(at) if declares_ascii(bytes) => Err(DecodeError::Invalid {
-            line: last_line(&bytes[..at]),
-            encoding: "US-ASCII",
-        }),
-        _ if declared == REPLACEMENT => Err(DecodeError::Unsupported),
-        _ => decode_as(declared, bytes),
+    let letter = bytes.iter().position(|byte| !byte.is_ascii());
+    match (
+        xmldecl::parse(bytes),
+        letter.map(|at| last_line(&bytes[..at])),
+    ) {
+        (Some(declared), _) if declared == UTF_8 => decode(bytes),
+        (Some(declared), _) if declared == REPLACEMENT => Err(DecodeError::Unsupported),
+        (None, Some(_)) if declaration.contains("encoding") => Err(DecodeError::Unsupported),
+        (None, _) => decode(bytes),
+        (Some(_), Some(line)) if str::from_utf8(bytes).is_ok() => {
+            Err(DecodeError::Ambiguous { line })
+        }
+        // The Encoding Standard takes these names for Windows-1252, which would be a guess.
+        (Some(_), Some(line))
+            if declaration.contains("ascii") || declaration.contains("ansi_x3") =>
+        {
+            let encoding = "US-ASCII";
+            Err(DecodeError::Invalid { line, encoding })
+        }
+        (Some(declared), _) => decode_as(declared, bytes),
     }
 }
 
-fn declares_ascii(bytes: &[u8]) -> bool {
-    let declaration = bytes.split(|byte| *byte == b'>').next();
-    let declaration = String::from_utf8_lossy(declaration.unwrap_or_default()).to_lowercase();
-    declaration.contains("ascii") || declaration.contains("ansi_x3.4")
+/// Refuses XML with a character reference such as `&#xD83D;`, which its parser would replace.
+pub fn refuse_surrogate_references(xml: &str) -> Result<(), DecodeError> {
+    for (at, start) in xml.match_indices("&#") {
+        let mut words = xml[at + start.len()..].split(|it: char| !it.is_ascii_alphanumeric());
+        let number = words.next().unwrap_or_default();
+        let code = match number.strip_prefix('x') {
+            Some(digits) => u32::from_str_radix(digits, 16),
+            None => number.parse(),
+        };
+        if code.is_ok_and(|code| char::from_u32(code).is_none()) {
+            let line = last_line(&xml.as_bytes()[..at]);
+            return Err(DecodeError::Reference { line });
+        }
+    }
+    Ok(())
 }
 
 fn decode_as<'a>(
@@ -171,12 +202,27 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_declaration_admits_only_utf_8() {
-        let text = declaring("cp850", "Größe");
-        assert_eq!(decode_xml(text.as_bytes()).unwrap(), text);
-        let bytes = Vec::from_iter(text.chars().map(|letter| letter as u8));
-        let error = decode_xml(&bytes).unwrap_err().to_string();
-        assert_eq!(error, "line 2 is not valid UTF-8; save it as UTF-8");
+    fn an_unknown_declaration_admits_only_ascii() {
+        let plain = declaring("cp850", "size");
+        assert_eq!(decode_xml(plain.as_bytes()).unwrap(), plain);
+        let other = declaring("cp850", "Größe");
+        assert_eq!(decode_xml(other.as_bytes()), Err(DecodeError::Unsupported));
+    }
+
+    #[test]
+    fn another_instruction_declares_no_encoding() {
+        let bytes = b"<?xml-stylesheet encoding=\"ISO-8859-5\"?><a name=\"\xfc\"/>";
+        let error = decode_xml(bytes).unwrap_err().to_string();
+        assert_eq!(error, "line 1 is not valid UTF-8; save it as UTF-8");
+    }
+
+    #[test]
+    fn references_to_surrogates_are_refused() {
+        assert_eq!(refuse_surrogate_references("&#10;&#x1F600;&#"), Ok(()));
+        for xml in ["\n&#xD83D;&#xDE00;", "&#9;\n&#55357;"] {
+            let error = DecodeError::Reference { line: 2 };
+            assert_eq!(refuse_surrogate_references(xml), Err(error));
+        }
     }
 
     #[test]

@@ -5,6 +5,6 @@ mod encoding;
 mod query;
 mod surrogates;
 
-pub use encoding::{DecodeError, decode, decode_xml};
+pub use encoding::{DecodeError, decode, decode_xml, refuse_surrogate_references};
 pub use query::{Query, QueryError};
 pub use surrogates::replace_unpaired_surrogates;

@@ -10,7 +10,9 @@ use crate::XmlError;
 pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, DecodeError> {
     match skep_text::decode_xml(bytes) {
         // Deployments refuse these, but release 0.1.0 has stored them, and they have run as UTF-8.
-        Err(DecodeError::Ambiguous { .. }) => skep_text::decode(bytes),
+        Err(error @ (DecodeError::Ambiguous { .. } | DecodeError::Unsupported)) => {
+            skep_text::decode(bytes).or(Err(error))
+        }
         decoded => decoded,
     }
 }
@@ -25,6 +27,9 @@ pub fn in_plain_utf8(bytes: &[u8]) -> Result<Option<Vec<u8>>, XmlError> {
         return Ok(None);
     };
     skep_text::decode_xml(bytes)?;
+    if text.trim_start().starts_with('<') {
+        skep_text::refuse_surrogate_references(&text)?;
+    }
     if let Some([before, name, after]) = around_encoding(&text)
         && !name.eq_ignore_ascii_case("utf-8")
     {
@@ -35,7 +40,9 @@ pub fn in_plain_utf8(bytes: &[u8]) -> Result<Option<Vec<u8>>, XmlError> {
 
 /// Splits a text around the name of the encoding in its declaration.
 fn around_encoding(text: &str) -> Option<[&str; 3]> {
-    let end = text.find("?>").filter(|_| text.starts_with("<?xml"))?;
+    let end = text
+        .find("?>")
+        .filter(|_| text.starts_with("<?xml") && !text.starts_with("<?xml-"))?;
     let quote_after = |at: usize| Some(at + text[at..end].find(['"', '\''])?);
     let start = quote_after(text[..end].find("encoding")?)? + 1;
     let stop = quote_after(start)?;

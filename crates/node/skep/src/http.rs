@@ -37,6 +37,8 @@ pub struct Caller {
     connector: skep_http_client::Connector,
     /// Completed by the warning about a response that lacks history.
     lacked_history: Once,
+    /// The same for one that may be out of date.
+    was_stale: Once,
 }
 
 impl Caller {
@@ -68,6 +70,7 @@ impl Caller {
             client: Client::new(connector.clone(), TIMEOUT),
             connector,
             lacked_history: Once::new(),
+            was_stale: Once::new(),
         })
     }
 
@@ -131,6 +134,13 @@ impl Caller {
                     self.lacked_history.call_once(|| {
                         eprintln!(
                             "warning: the history is incomplete after a restore; see 'skep status'"
+                        )
+                    });
+                }
+                if response.headers().contains_key("skep-index-stale") {
+                    self.was_stale.call_once(|| {
+                        eprintln!(
+                            "warning: the output may be incomplete, because a partition has no leader; see 'skep status'"
                         )
                     });
                 }

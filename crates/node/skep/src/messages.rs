@@ -38,7 +38,7 @@ pub struct ListArguments {
     #[arg(long, ignore_case = true, value_parser = ["buffered", "correlating", "correlated", "expired"])]
     state: Option<String>,
     /// Only published since then: 2h, 3d, 14:03, 2026-12-24 or 2026-12-24T18:00Z
-    #[arg(long, value_name = "TIME", value_parser = time::past, allow_hyphen_values = true)]
+    #[arg(long, value_name = "TIME", value_parser = time::since, allow_hyphen_values = true)]
     since: Option<Timestamp>,
     /// Show one message with its receivers, or with the subscriptions that nearly match
     #[arg(long, value_parser = key, conflicts_with_all = ["name", "correlation_key", "state", "since"])]

@@ -45,22 +45,22 @@ pub fn past(text: &str) -> Result<Timestamp, String> {
     Ok(point(text, &ZonedDateTime::now(), Unsigned::Past)?.time)
 }
 
+/// The same for the start of a period. A time of day that is yet to come may mean yesterday.
+pub fn since(text: &str) -> Result<Timestamp, String> {
+    since_at(text, &ZonedDateTime::now())
+}
+
+fn since_at(text: &str, now: &ZonedDateTime) -> Result<Timestamp, String> {
+    let time = point(text, now, Unsigned::Past)?.time;
+    match time > now.timestamp() && time_of_day(text.trim()).is_some() {
+        true => Err("that time is yet to come today. Add the date".to_owned()),
+        false => Ok(time),
+    }
+}
+
 /// Parses a time, of which `2h` is in two hours.
 pub fn future(text: &str) -> Result<Timestamp, String> {
     Ok(point(text, &ZonedDateTime::now(), Unsigned::Future)?.time)
-}
-
-/// Parses a new due date. A time of day that has passed may mean tomorrow, and is refused.
-pub fn due(text: &str) -> Result<Timestamp, String> {
-    due_at(text, &ZonedDateTime::now())
-}
-
-fn due_at(text: &str, now: &ZonedDateTime) -> Result<Timestamp, String> {
-    let time = point(text, now, Unsigned::Future)?.time;
-    match time < now.timestamp() && time_of_day(text.trim()).is_some() {
-        true => Err("that time has passed today. Add the date, or write now".to_owned()),
-        false => Ok(time),
-    }
 }
 
 /// Parses an instant, a local date or time, a time of today, or a distance from now.
@@ -211,11 +211,11 @@ mod tests {
     }
 
     #[test]
-    fn a_due_date_is_not_a_time_of_day_that_has_passed() {
+    fn a_period_does_not_start_later_today() {
         let now = "2026-12-18T14:30:00+01:00[Europe/Berlin]".parse().unwrap();
-        assert!(due_at("08:00", &now).unwrap_err().contains("has passed"));
-        for text in ["18:00", "now", "2026-12-18 08:00"] {
-            assert!(due_at(text, &now).is_ok(), "{text}");
+        assert!(since_at("23:50", &now).unwrap_err().contains("yet to come"));
+        for text in ["08:00", "now", "2026-12-18 23:50"] {
+            assert!(since_at(text, &now).is_ok(), "{text}");
         }
     }
 }

@@ -18,6 +18,9 @@ use crate::rest::view::{ShownArguments, View, short, show};
 use crate::rest::{Api, accepted, field, text_of};
 use crate::time;
 
+/// `--to now` has passed by the time it is used.
+const PAST_MAX: SignedDuration = SignedDuration::from_secs(5);
+
 /// The end of the help.
 pub const HELP: &str = "\
 Examples:
@@ -35,8 +38,8 @@ pub enum Verb {
     /// Change when timers are due
     #[command(group = ArgGroup::new("change").required(true).args(["to", "by"]))]
     Reschedule {
-        /// The new due date: 18:00, 2026-12-24T18:00Z, or a time from now such as 2h
-        #[arg(long, value_name = "TIME", value_parser = time::due, allow_hyphen_values = true)]
+        /// The new due date: 18:00, 2030-12-24T18:00Z, or a time from now such as 2h
+        #[arg(long, value_name = "TIME", value_parser = time::future, allow_hyphen_values = true)]
         to: Option<Timestamp>,
         /// Shift each due date, such as by 3d or -30m
         #[arg(long, value_name = "TIME", value_parser = time::shift, allow_hyphen_values = true)]
@@ -126,6 +129,12 @@ pub async fn run(target: &Target, noun: Noun<Verb, ListArguments>) -> Result<(),
         Verb::Fire(selection) => change(target, &selection, None).await,
         Verb::Reschedule { to, by, selection } => {
             let changeset = match to {
+                Some(to) if Timestamp::now().duration_since(to) > PAST_MAX => {
+                    let text = format!(
+                        "{to:.0} has passed, so the timers would fire at once. Give a later date, or use 'skep timers fire'"
+                    );
+                    return Err(Failure::new(Code::Usage, text));
+                }
                 Some(to) => {
                     eprintln!("New due date: {to:.0}");
                     json!({"dueDate": to.to_string()})

@@ -1,4 +1,4 @@
-//! Says in a response that an index lacked history, whichever handler has asked it.
+//! Says in a response that an index lacked history or may be out of date, whichever handler has asked it.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -9,12 +9,14 @@ use axum::response::Response;
 use super::Problem;
 
 const HEADER: HeaderName = HeaderName::from_static("skep-history-incomplete");
+const STALE_HEADER: HeaderName = HeaderName::from_static("skep-index-stale");
 const FIELD: &[u8] = b",\"isHistoryIncomplete\":true}";
 
 /// What the indexes have said during one request.
 #[derive(Debug, Default)]
 pub struct Incomplete {
     is_noted: AtomicBool,
+    is_stale: AtomicBool,
 }
 
 /// The problem of a request that needs all history.
@@ -28,6 +30,11 @@ impl Incomplete {
         self.is_noted.store(true, Ordering::Relaxed);
     }
 
+    /// Notes that a partition without a leader has answered.
+    pub(super) fn note_stale(&self) {
+        self.is_stale.store(true, Ordering::Relaxed);
+    }
+
     pub(super) fn is_noted(&self) -> bool {
         self.is_noted.load(Ordering::Relaxed)
     }
@@ -35,8 +42,12 @@ impl Incomplete {
     /// Marks a response. What was not found may still arrive.
     pub(super) async fn mark(
         &self,
-        answered: Result<Response, Problem>,
+        mut answered: Result<Response, Problem>,
     ) -> Result<Response, Problem> {
+        if let (Ok(response), true) = (&mut answered, self.is_stale.load(Ordering::Relaxed)) {
+            let headers = response.headers_mut();
+            headers.insert(STALE_HEADER, HeaderValue::from_static("true"));
+        }
         if !self.is_noted() {
             return answered;
         }

@@ -196,6 +196,7 @@ mod tests {
         let parts = read(body).unwrap_or_default();
         assert_eq!(parts[0].file_name.as_deref(), Some("ü%2.dmn"));
         assert!(parts[0].content.is_empty());
+        assert!(read(&body.replace("%C3%BC", "%FC")).is_err());
     }
 
     #[test]

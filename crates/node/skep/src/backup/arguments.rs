@@ -250,7 +250,7 @@ pub enum BackupCommand {
 
 /// Parses `--since` into epoch milliseconds.
 fn since_ms(text: &str) -> Result<u64, String> {
-    Ok(time::past(text)?.as_millisecond().max(0).unsigned_abs())
+    Ok(time::since(text)?.as_millisecond().max(0).unsigned_abs())
 }
 
 fn sample(text: &str) -> Result<Sample, String> {

@@ -36,12 +36,17 @@ pub async fn find(source: &BackupSource<'_>, arguments: FindArguments) -> Result
         None => pager::TABLE_ROWS,
     };
     let mut selection = arguments.past.selection(Mode::Find, &arguments.keys);
-    selection.filter.tenant_id = arguments.tenant;
+    selection.filter.tenant_id.clone_from(&arguments.tenant);
+    // The store may have tenants that no cluster has any longer.
+    let unchecked_tenant = arguments.tenant.filter(|_| store.is_some());
     selection.timeline = arguments.timeline;
     // One more than is shown tells whether there are more.
     selection.limit = Some(u32::try_from(limit + 1).unwrap_or(u32::MAX));
     let (mut report, _) = prepare(store, Api::connect(source.target).await, selection).await?;
     arguments.past.warn_if_earlier(&report);
+    if let Some(tenant) = unchecked_tenant.filter(|_| report.instances.is_empty()) {
+        eprintln!("warning: nothing was found in tenant '{tenant}', which may not exist");
+    }
     let is_more = report.instances.len() > limit;
     report.instances.truncate(limit);
     if is_more && source.json {

@@ -1,6 +1,6 @@
 //! `skep start`.
 
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 use std::future::ready;
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use skep_gateway::proto;
 use super::{Gateway, IN_FLIGHT, StartArguments, connect, connect_waiting, hints, refused};
 use crate::addressing::Target;
 use crate::failure::{Code, Failure};
+use crate::interrupt::Interrupts;
 use crate::{output, table, text};
 
 /// How long a deployment may take to reach all partitions.
@@ -34,14 +35,24 @@ pub async fn start(target: &Target, arguments: StartArguments) -> Result<(), Fai
         return start_and_wait(target, &arguments, request).await;
     }
     let gateway = connect(target).await?;
-    let failure = OnceCell::new();
-    let keys: Vec<i64> = stream::iter(0..arguments.count)
-        .take_while(|_| ready(failure.get().is_none()))
+    let (failure, mut keys) = (OnceCell::new(), Vec::new());
+    let is_interrupted = Cell::new(false);
+    let starts = stream::iter(0..arguments.count)
+        .take_while(|_| ready(failure.get().is_none() && !is_interrupted.get()))
         .map(|_| start_one(gateway.clone(), request.clone()))
         .buffer_unordered(IN_FLIGHT)
-        .filter_map(|answer| ready(answer.map_err(|status| failure.set(status)).ok()))
-        .collect()
-        .await;
+        .for_each(|answer| {
+            keys.extend(answer.map_err(|status| failure.set(status)).ok());
+            ready(())
+        });
+    // The first signal waits for the answers that are due, so that the report is complete.
+    let mut interrupts = Interrupts::listen()?;
+    let interrupted = async {
+        interrupts.next().await;
+        is_interrupted.set(true);
+        interrupts.next().await;
+    };
+    skep_system::shutdown::unless(interrupted, starts).await;
     let process = text::line(&arguments.process_id);
     if !keys.is_empty() {
         // As text, since they exceed the integers of JavaScript.
@@ -51,6 +62,11 @@ pub async fn start(target: &Target, arguments: StartArguments) -> Result<(), Fai
             .result(&json!({"processInstanceKeys": keys}))?;
     }
     match (failure.into_inner(), keys.as_slice()) {
+        (None, keys) if keys.len() < arguments.count as usize => {
+            let (started, count) = (keys.len(), arguments.count);
+            let text = format!("interrupted: at least {started} of {count} instances were started");
+            Err(Failure::new(Code::TimedOut, text))
+        }
         (None, [key]) => arguments
             .output
             .print_line(format_args!("Started instance {key} of process {process}")),

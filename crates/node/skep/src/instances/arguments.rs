@@ -24,7 +24,7 @@ pub struct InstanceFilter {
     #[arg(long)]
     pub incident: bool,
     /// Only started since then: 2h, 3d, 14:03, 2026-12-24 or 2026-12-24T18:00Z
-    #[arg(long, value_name = "TIME", value_parser = time::past, allow_hyphen_values = true)]
+    #[arg(long, value_name = "TIME", value_parser = time::since, allow_hyphen_values = true)]
     pub since: Option<Timestamp>,
 }
 

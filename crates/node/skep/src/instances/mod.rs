@@ -99,7 +99,7 @@ pub async fn run(target: &Target, noun: Noun<Verb, ListArguments>) -> Result<(),
     };
     let api = Api::of_tenant(target, &arguments.tenant).await?;
     if !has_verb {
-        let is_known = async |word: &str| selection::is_known(&api, word).await;
+        let is_known = async |word: &str| selection::is_known(&api, word, &arguments.filter).await;
         refuse_unknown_verb::<Verb>("instances", &arguments.filter.words, is_known).await?;
     }
     list::list(&api, &arguments).await

@@ -43,11 +43,13 @@ pub async fn to_change(api: &Api, given: &InstanceFilter) -> Result<Vec<Value>, 
     Ok(all)
 }
 
-/// Whether a word is more than text to search for, or that text occurs in some instance.
-pub async fn is_known(api: &Api, word: &str) -> Result<bool, Failure> {
-    let anywhere = words::anywhere(word, &[json!({})]);
-    Ok(resolve(api, word, Matching::Loose).await? != Word::Text
-        || api.has("/process-instances/search", anywhere).await?)
+/// Whether a word is more than text to search for, or the filter that it is part of finds something.
+pub async fn is_known(api: &Api, word: &str, given: &InstanceFilter) -> Result<bool, Failure> {
+    if resolve(api, word, Matching::Loose).await? != Word::Text {
+        return Ok(true);
+    }
+    let filter = all_of(to_list(api, given, Matching::Loose).await?);
+    api.has("/process-instances/search", filter).await
 }
 
 /// An unknown process selects nothing. As an alternative to another one it would be ignored.

@@ -82,7 +82,12 @@ pub fn field(name: &'static str, condition: Value) -> Word {
 
 fn named(name: &str, value: &str, matching: Matching) -> Result<Option<Word>, String> {
     let time = |field: &str, operator: &str| {
-        time::past(value).map(|time| Word::Required(json!({field: {operator: time.to_string()}})))
+        let parse = if operator == "$gte" {
+            time::since
+        } else {
+            time::past
+        };
+        parse(value).map(|time| Word::Required(json!({field: {operator: time.to_string()}})))
     };
     Ok(Some(match name {
         "process" => Word::Process(value.to_owned()),
@@ -139,6 +144,11 @@ fn variable(word: &str, matching: Matching) -> Result<Word, String> {
         .min_by_key(|((name, _), _)| name.len())
         .filter(|((name, _), _)| !name.trim().is_empty())
         .ok_or("expected a name, an operator and a value, such as orderId=4711")?;
+    if operator == "$eq" && value.starts_with(['<', '>']) {
+        return Err(
+            "expected >= or <=. Text that begins so is written in double quotes".to_owned(),
+        );
+    }
     // `a = b` has spaces for legibility; in `a= b` the space belongs to the value.
     let value = if name.ends_with(' ') {
         value.trim()
@@ -162,6 +172,9 @@ fn variable(word: &str, matching: Matching) -> Result<Word, String> {
         // After an unset shell variable, this would select nearly every instance.
         "$notIn" if value.is_empty() => return Err("expected a value after !=".to_owned()),
         "$notIn" if value == "*" => json!({"$exists": false}),
+        "$notIn" if matching == Matching::Exact && !value.contains(['*', '?']) => {
+            json!({operator: [quoted]})
+        }
         "$notIn" => json!({"$notMatches": pattern(value)}),
         _ if serde_json::from_str::<f64>(value).is_ok() => json!({operator: value.trim()}),
         _ => return Err("expected a number to compare with, such as 5000 or 19.9".to_owned()),
@@ -236,6 +249,7 @@ mod tests {
         let scripted = |word| parse(word, Matching::Scripted);
         assert_eq!(scripted("id=aB"), parse("id=aB", Matching::Exact));
         assert_ne!(scripted("id=aB"), parse("id=aB", Matching::Loose));
+        assert_ne!(scripted("id!=aB"), parse("id!=aB", Matching::Loose));
         assert_eq!(scripted("a.id=aB"), parse("a.id=aB", Matching::Loose));
     }
 
@@ -246,6 +260,7 @@ mod tests {
             "a>",
             "a>5,000",
             "a!=",
+            "a=>4",
             "error:",
             "state:lost",
             "key:x",

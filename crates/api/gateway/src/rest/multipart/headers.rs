@@ -32,10 +32,8 @@ pub fn boundary(headers: &HeaderMap) -> Result<String, Problem> {
 pub fn part(headers: &HeaderMap) -> Result<Part, Problem> {
     let disposition = value(headers, "content-disposition").unwrap_or_default();
     let name = parameter(&disposition, "name").ok_or_else(|| broken("a part has no name"))?;
-    let extended = parameter(&disposition, "filename*").and_then(|value| {
-        let encoded = value.split('\'').nth(2)?;
-        Some(decoded(&Vec::from_iter(percent_decode_str(encoded))))
-    });
+    let extended = parameter(&disposition, "filename*");
+    let extended = extended.as_deref().map(extended_value).transpose()?;
     Ok(Part {
         name,
         file_name: extended.or_else(|| parameter(&disposition, "filename")),
@@ -45,11 +43,24 @@ pub fn part(headers: &HeaderMap) -> Result<Part, Problem> {
     })
 }
 
+/// A value that names its encoding (RFC 8187).
+fn extended_value(value: &str) -> Result<String, Problem> {
+    let mut fields = value.splitn(3, '\'');
+    let (charset, encoded) = (fields.next().unwrap_or_default(), fields.nth(1));
+    let bytes = encoded.map(|encoded| Vec::from_iter(percent_decode_str(encoded)));
+    let text = bytes.and_then(|bytes| match &*charset.to_ascii_lowercase() {
+        "utf-8" => String::from_utf8(bytes).ok(),
+        "iso-8859-1" => Some(bytes.into_iter().map(char::from).collect()),
+        _ => None,
+    });
+    text.ok_or_else(|| broken("filename* must be UTF-8, as in UTF-8''%C3%BC.txt"))
+}
+
 fn value(headers: &HeaderMap, name: &str) -> Option<String> {
     Some(decoded(headers.get(name)?.as_bytes().trim_ascii()))
 }
 
-/// A header as text: UTF-8, or else ISO 8859-1, which the Java client sends.
+/// A header as text: UTF-8, or else ISO 8859-1, which is that of HTTP and of the Java client.
 fn decoded(line: &[u8]) -> String {
     match std::str::from_utf8(line) {
         Ok(text) => text.to_owned(),

@@ -12,6 +12,7 @@ use axum::http::StatusCode;
 use futures::future::try_join_all;
 use skep_dispatch::{Brokers, Queries};
 use skep_protocol::access::{IdSet, Rights};
+use skep_protocol::node_message::SiteRole;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{Key, PartitionId};
 use skep_query::{
@@ -123,6 +124,10 @@ impl Indexes {
             .as_ref()
             .map(|rights| access::restrict(question.clone(), rights));
         let question = restricted.as_ref().unwrap_or(question);
+        let topology = self.brokers.topology();
+        if topology.site() != SiteRole::Standby && !topology.has_leader(partition) {
+            self.incomplete.iter().for_each(|it| it.note_stale());
+        }
         match timeout(time_limit, self.queries.ask(partition, question)).await {
             Ok(Ok(Answer::Incomplete(answer))) => {
                 self.incomplete.as_ref().ok_or_else(restoring)?.note();

@@ -35,7 +35,7 @@ pub struct PastArguments {
     #[arg(long, value_enum)]
     pub state: Option<State>,
     /// Only what has ended since then: 2h, 3d, 14:03, 2026-12-24 or 2026-12-24T18:00Z
-    #[arg(long, value_name = "TIME", value_parser = time::past)]
+    #[arg(long, value_name = "TIME", value_parser = time::since)]
     pub ended_since: Option<Timestamp>,
 }
 

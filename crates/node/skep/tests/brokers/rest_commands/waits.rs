@@ -127,6 +127,8 @@ fn one_timer_is_rescheduled_and_fired() {
     site.prints(&["instances", "show", &instances[0]], &list);
     let timer = site.json(&words(&list)).remove(0);
     let key = timer["timerKey"].as_str().unwrap();
+    let (_, refusal) = (site.place).fails(&["timers", "reschedule", key, "--to", "2020-01-10"]);
+    assert!(refusal.contains("has passed"), "{refusal}");
     site.skep(&["timers", "reschedule", key, "--to", "2099-01-10T12:00Z"]);
     site.skep(&["timers", "reschedule", key, "--by", "-2d"]);
     site.prints(&["timers", "fire", key, "--dry-run"], "Would fire");
