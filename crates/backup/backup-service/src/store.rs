@@ -50,6 +50,9 @@ const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 const PROBE_PAUSE_MIN: Duration = Duration::from_secs(5);
 const PROBE_PAUSE_MAX: Duration = Duration::from_secs(60);
 
+/// Ordinary operation would hide this until the cluster needs its backups.
+const WRITE_ONCE: &str = "The backup store refuses to overwrite objects, so backups would end with the first restore or promotion. Use a bucket that protects versions instead of a write-once one, and allow overwriting; 'skep backup check-store' names the cause";
+
 /// The backup store of a broker.
 #[derive(Clone, Debug)]
 pub struct StoreOfBroker {
@@ -202,7 +205,8 @@ pub async fn look_after(store: StoreOfBroker) {
                 if let Err(error) = refuse_if_sealed(&*store.blobs).await {
                     warn!(%error, "new backups are not encrypted, unlike those that are there already");
                 }
-                store.health.set(None);
+                let problem = (!capabilities.overwrite).then(|| WRITE_ONCE.to_owned());
+                store.health.set(problem);
                 prepare_lists(&store.blobs).await;
                 return;
             }

@@ -62,6 +62,7 @@ pub async fn conforms(store: BlobRef, many: u32) {
         Capabilities {
             conditional_put: true,
             deletion: Some(true),
+            overwrite: true,
         }
     );
     replaces_on_condition(&store).await;

@@ -16,11 +16,11 @@ mod walk;
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
+use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Seek, SeekFrom};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
@@ -51,9 +51,6 @@ pub struct LocalBlobStore {
 #[derive(Debug)]
 struct Inner {
     base: PathBuf,
-    /// Makes temporary names unique within the process; the process id makes them unique on the
-    /// machine, and `create_new` everywhere else.
-    staged: AtomicU64,
     names: names::NameCache,
 }
 
@@ -62,7 +59,6 @@ impl LocalBlobStore {
     pub fn at(base: &Path) -> Self {
         let inner = Inner {
             base: base.to_owned(),
-            staged: AtomicU64::new(0),
             names: names::NameCache::default(),
         };
         Self {
@@ -217,32 +213,24 @@ impl Inner {
 
     /// A synced temporary file with this content.
     fn stage(&self, bytes: &[u8], pace: Pace) -> io::Result<PathBuf> {
-        loop {
-            let number = self.staged.fetch_add(1, Ordering::Relaxed);
-            let staged = self
-                .base
-                .join(STAGING)
-                .join(format!("{}-{number}", std::process::id()));
-            let file = match File::create_new(&staged) {
-                Ok(file) => file,
-                // The directory was emptied or replaced since the start.
-                Err(e) if e.kind() == io::ErrorKind::NotFound && self.base.is_dir() => {
-                    create_dirs(&self.base, &self.base.join(STAGING))?;
-                    File::create_new(&staged)?
-                }
-                // A file of a process with the same id on another machine, or of an earlier process
-                // on this one.
-                Err(e) if e.kind() == io::ErrorKind::AlreadyExists => continue,
-                Err(e) => return Err(e),
-            };
-            let written = write(&file, bytes, pace);
-            if let Err(e) = written {
-                // The first error is the one to report; leftovers are removed at a later start.
-                let _ = fs::remove_file(&staged);
-                return Err(e);
+        // Process ids repeat in containers, and a name that is used again after a rename would let
+        // one writer delete the file of another.
+        let name = format!("{:016x}", RandomState::new().hash_one(std::process::id()));
+        let staged = self.base.join(STAGING).join(name);
+        let file = match File::create_new(&staged) {
+            // The directory was emptied or replaced since the start.
+            Err(e) if e.kind() == io::ErrorKind::NotFound && self.base.is_dir() => {
+                create_dirs(&self.base, &self.base.join(STAGING))?;
+                File::create_new(&staged)?
             }
-            return Ok(staged);
+            created => created?,
+        };
+        if let Err(e) = write(&file, bytes, pace) {
+            // The first error is the one to report; leftovers are removed at a later start.
+            let _ = fs::remove_file(&staged);
+            return Err(e);
         }
+        Ok(staged)
     }
 
     fn put(&self, path: &str, bytes: &[u8], pace: Pace) -> io::Result<()> {
@@ -531,5 +519,17 @@ mod tests {
         let denied = |_: &Path, _: &Path| Err(Errno::ACCESS.into());
         let denied = place_new(&staged, &file, denied).unwrap_err();
         assert_eq!(denied.kind(), io::ErrorKind::PermissionDenied);
+    }
+
+    #[test]
+    fn writers_with_one_process_id_never_share_a_temporary_name() {
+        let directory = tempfile::tempdir().unwrap();
+        let names = [(); 2].map(|()| {
+            let store = LocalBlobStore::open(directory.path()).unwrap();
+            let staged = store.inner.stage(b"x", Pace::of_call()).unwrap();
+            fs::remove_file(&staged).unwrap();
+            staged
+        });
+        assert_ne!(names[0], names[1]);
     }
 }

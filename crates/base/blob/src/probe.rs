@@ -14,6 +14,8 @@ pub struct Capabilities {
     /// Whether an object could be deleted; `None` if this program deletes nothing there anyway.
     /// Backups can be taken without this permission.
     pub deletion: Option<bool>,
+    /// Whether an object can be replaced, which a write-once bucket refuses.
+    pub overwrite: bool,
 }
 
 /// Writes, conditionally writes again, reads, lists and deletes an object at `probe/{nonce}`.
@@ -55,10 +57,23 @@ async fn probe_at(store: &dyn BlobStore, path: &str, nonce: &str) -> Result<Capa
         // Even a server error here does not prevent backups.
         true => Some(store.delete(&[path.to_owned()]).await.is_ok()),
     };
+    // No store forbids replacing an object that may be deleted.
+    let overwrite = deletion == Some(true) || probe_overwrite(store, path, content).await?;
     Ok(Capabilities {
         conditional_put,
         deletion,
+        overwrite,
     })
+}
+
+async fn probe_overwrite(store: &dyn BlobStore, path: &str, content: Bytes) -> Result<bool> {
+    match store.put(path, content).await {
+        Ok(()) => Ok(true),
+        Err(e) if [BlobErrorKind::Locked, BlobErrorKind::Unauthorized].contains(&e.kind()) => {
+            Ok(false)
+        }
+        Err(e) => Err(e),
+    }
 }
 
 /// Whether conditional puts work; the object exists afterwards in any case.
@@ -100,4 +115,23 @@ async fn probe_list(store: &dyn BlobStore, path: &str) -> Result<()> {
         path,
         detail,
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::MemoryBlobStore;
+    use crate::testkit::{Fault, FaultyBlobStore, Op, Plan};
+
+    #[tokio::test]
+    async fn write_once_bucket_is_told_from_one_that_only_forbids_deletion() {
+        let locked = |op| Plan::Every(op, Fault::Refuse(BlobErrorKind::Locked));
+        let memory = Arc::new(MemoryBlobStore::new());
+        let undeletable = Arc::new(FaultyBlobStore::new(memory, locked(Op::Delete)));
+        assert!(probe(&*undeletable, "1").await.unwrap().overwrite);
+        let write_once = FaultyBlobStore::new(undeletable, locked(Op::Put));
+        assert!(!probe(&write_once, "2").await.unwrap().overwrite);
+    }
 }

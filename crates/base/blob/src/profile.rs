@@ -2,17 +2,29 @@
 //! and endpoint.
 //!
 //! Profiles that get their keys in other ways (the role of another profile, single sign-on, a
-//! process) need AWS' own tools. If the environment selects such a profile, it is rejected with a
-//! message that says what to do instead.
+//! process) need AWS' own tools. Such a profile is rejected with a message that says what to do
+//! instead, since the machine's role would be another identity.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
+use antidote::Mutex;
+use async_trait::async_trait;
+use object_store::CredentialProvider;
 use object_store::aws::AwsCredential;
+
+/// Settings with which a profile gets its keys from elsewhere.
+const UNSUPPORTED: [&str; 4] = [
+    "credential_process",
+    "role_arn",
+    "sso_session",
+    "sso_start_url",
+];
 
 /// Why the keys of a profile cannot be used.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "the AWS profile '{profile}', which AWS_PROFILE names, has neither an access key nor a web identity in {files}. Others \
+    "the AWS profile '{profile}' has neither an access key nor a web identity in {files}. Others \
      are not read: put what 'aws configure export-credentials --profile {profile}' prints into the environment, or set \
      s3.accessKey and s3.secretKey"
 )]
@@ -25,13 +37,40 @@ pub struct ProfileError {
 #[derive(Debug)]
 pub(crate) enum Identity {
     /// They are written down.
-    Keys(AwsCredential),
+    Keys(Arc<ProfileKeys>),
     /// The security token service gives keys for a token.
     Web {
         token_file: String,
         role_arn: String,
         session_name: Option<String>,
     },
+}
+
+/// The keys of a profile. They are read for each request, since tools renew them in the file.
+#[derive(Debug)]
+pub(crate) struct ProfileKeys {
+    profiles: Profiles,
+    /// Used while the file is being rewritten.
+    last: Mutex<Arc<AwsCredential>>,
+}
+
+impl ProfileKeys {
+    fn current(&self) -> Arc<AwsCredential> {
+        let (keys, mut last) = (self.profiles.keys(), self.last.lock());
+        if let Some(keys) = keys {
+            *last = Arc::new(keys);
+        }
+        Arc::clone(&last)
+    }
+}
+
+#[async_trait]
+impl CredentialProvider for ProfileKeys {
+    type Credential = AwsCredential;
+
+    async fn get_credential(&self) -> object_store::Result<Arc<AwsCredential>> {
+        Ok(self.current())
+    }
 }
 
 /// The environment's settings for profiles.
@@ -60,17 +99,6 @@ impl Profiles {
     /// The identity of the selected profile or, without one, of the profile `default`, if it has
     /// any.
     pub(crate) fn identity(&self) -> Result<Option<Identity>, ProfileError> {
-        let keys = || {
-            let files = [&self.credentials, &self.config];
-            files.into_iter().find_map(|file| {
-                let value = |key| value(&text(file), self.profile(), key);
-                Some(Identity::Keys(AwsCredential {
-                    key_id: value("aws_access_key_id")?,
-                    secret_key: value("aws_secret_access_key")?,
-                    token: value("aws_session_token"),
-                }))
-            })
-        };
         let web_identity = || {
             Some(Identity::Web {
                 token_file: self.setting("web_identity_token_file")?,
@@ -78,8 +106,15 @@ impl Profiles {
                 session_name: self.setting("role_session_name"),
             })
         };
-        let identity = keys().or_else(web_identity);
-        if identity.is_none() && self.chosen.is_some() {
+        let renewed = |keys| {
+            Identity::Keys(Arc::new(ProfileKeys {
+                profiles: self.clone(),
+                last: Mutex::new(Arc::new(keys)),
+            }))
+        };
+        let identity = self.keys().map(renewed).or_else(web_identity);
+        let is_unsupported = || UNSUPPORTED.iter().any(|key| self.anywhere(key).is_some());
+        if identity.is_none() && (self.chosen.is_some() || is_unsupported()) {
             return Err(ProfileError {
                 profile: self.profile().to_owned(),
                 files: format!(
@@ -90,6 +125,24 @@ impl Profiles {
             });
         }
         Ok(identity)
+    }
+
+    fn keys(&self) -> Option<AwsCredential> {
+        let files = [&self.credentials, &self.config];
+        files.into_iter().find_map(|file| {
+            // Read once, so that all parts are of the same keys.
+            let text = text(file);
+            let value = |key| value(&text, self.profile(), key);
+            Some(AwsCredential {
+                key_id: value("aws_access_key_id")?,
+                secret_key: value("aws_secret_access_key")?,
+                token: value("aws_session_token"),
+            })
+        })
+    }
+
+    fn anywhere(&self, key: &str) -> Option<String> {
+        value(&text(&self.credentials), self.profile(), key).or_else(|| self.setting(key))
     }
 
     /// A setting that is no secret, such as `region`.
@@ -156,6 +209,7 @@ mod tests {
             let Some(Identity::Keys(keys)) = identity else {
                 panic!("{chosen:?}: {identity:?}");
             };
+            let keys = keys.current();
             assert_eq!((&*keys.key_id, &*keys.secret_key), (key, secret));
             assert_eq!(keys.token.as_deref(), token);
         }
@@ -173,5 +227,22 @@ mod tests {
         );
         let nowhere = profiles(&directory.path().join("nowhere"), None);
         assert!(nowhere.identity().unwrap().is_none());
+    }
+
+    #[test]
+    fn renewed_keys_are_used_and_a_half_written_file_is_not() {
+        let directory = tempfile::tempdir().unwrap();
+        let write = |text: &str| std::fs::write(directory.path().join("credentials"), text);
+        let with = |id| format!("[default]\naws_access_key_id={id}\naws_secret_access_key=s\n");
+        write(&with("FIRST")).unwrap();
+        let Ok(Some(Identity::Keys(keys))) = profiles(directory.path(), None).identity() else {
+            panic!("the profile has keys");
+        };
+        for text in [&with("SECOND"), "[default]\n"] {
+            write(text).unwrap();
+            assert_eq!(keys.current().key_id, "SECOND");
+        }
+        write("[default]\ncredential_process=helper\n").unwrap();
+        assert!(profiles(directory.path(), None).identity().is_err());
     }
 }

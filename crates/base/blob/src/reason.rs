@@ -204,6 +204,10 @@ fn is_refusal(code: &str) -> bool {
         "AccessDenied",
         "InvalidAccessKeyId",
         "SignatureDoesNotMatch",
+        // S3 answers these with status 400.
+        "ExpiredToken",
+        "InvalidToken",
+        "TokenRefreshRequired",
         "AuthenticationFailed",
         "AuthenticationRequired",
         "AuthorizationFailure",
@@ -313,6 +317,7 @@ mod tests {
             "AccessDenied",
             "InvalidAccessKeyId",
             "SignatureDoesNotMatch",
+            "ExpiredToken",
         ] {
             let e = generic(&format!("<Error><Code>{code}</Code></Error>"));
             assert_eq!(

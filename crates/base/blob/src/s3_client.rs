@@ -24,7 +24,14 @@ pub(crate) fn clients(
     config: &S3Config,
     profiles: &Profiles,
 ) -> Result<object_store::Result<Clients>, ProfileError> {
-    let environment = with_profile(config, AmazonS3Builder::from_env(), profiles)?;
+    let mut environment = AmazonS3Builder::from_env();
+    // The library knows this variable only by a name of its own.
+    if let Ok(endpoint) = std::env::var("AWS_EC2_METADATA_SERVICE_ENDPOINT")
+        && !endpoint.is_empty()
+    {
+        environment = environment.with_metadata_endpoint(endpoint.trim_end_matches('/'));
+    }
+    let environment = with_profile(config, environment, profiles)?;
     let connector = Connector::of_store(config.api_call_timeout, Checksum::None);
     Ok(connector.and_then(|connector| clients_with(config, environment, connector)))
 }
@@ -79,9 +86,7 @@ pub(crate) fn with_profile(
     }
     Ok(match profiles.identity()? {
         None => environment,
-        Some(Identity::Keys(keys)) => {
-            environment.with_credentials(Arc::new(StaticCredentialProvider::new(keys)))
-        }
+        Some(Identity::Keys(keys)) => environment.with_credentials(keys),
         Some(Identity::Web {
             token_file,
             role_arn,
