@@ -31,6 +31,7 @@ spec:
       enableServiceLinks: false
       securityContext:
         fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
         runAsNonRoot: true
         runAsUser: 1000
         seccompProfile:

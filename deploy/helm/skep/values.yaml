@@ -275,6 +275,7 @@ grafanaDashboard:
 #     runAsNonRoot: true
 #     runAsUser: 1000
 #     fsGroup: 1000
+#     fsGroupChangePolicy: OnRootMismatch
 #     seccompProfile: {type: RuntimeDefault}
 #   containerSecurityContext:
 #     allowPrivilegeEscalation: false

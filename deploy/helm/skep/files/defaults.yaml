@@ -135,6 +135,7 @@ orchestration:
     runAsNonRoot: true
     runAsUser: 1000
     fsGroup: 1000
+    fsGroupChangePolicy: OnRootMismatch
     seccompProfile: {type: RuntimeDefault}
   containerSecurityContext:
     allowPrivilegeEscalation: false

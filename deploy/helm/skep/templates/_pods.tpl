@@ -23,7 +23,7 @@ metadata:
 {{- $root := first . }}{{ $context := last . -}}
 {{- $mode := $root.skep.global.compatibility.openshift.adaptSecurityContext -}}
 {{- if or (eq $mode "force") (and (eq $mode "auto") ($root.Capabilities.APIVersions.Has "security.openshift.io/v1")) -}}
-  {{- $context = omit $context "runAsUser" "runAsGroup" "fsGroup" -}}
+  {{- $context = omit $context "runAsUser" "runAsGroup" "fsGroup" "fsGroupChangePolicy" -}}
 {{- end -}}
 {{- toYaml $context -}}
 {{- end -}}
