@@ -35,7 +35,7 @@ const INSTANCE: &str = "processInstanceKey";
 const ROOT: &str = "rootProcessInstanceKey";
 
 /// What does not go with its process instance, with the column that says since when it has ended.
-/// Of decisions, only those outside of a process are meant.
+/// Of decisions, only those outside of a process are meant. Audit entries wait for their instance.
 const WITH_DATE: [(Entity, &str); 6] = [
     (Entity::Message, "endDate"),
     (Entity::Tombstone, "timestamp"),
@@ -152,6 +152,11 @@ fn expire_some(
         let mut ended = unless_held(before(date, end), entity.stamp().and(hold));
         if entity == Entity::DecisionInstance {
             ended = ended.and(!Condition::Field(INSTANCE.to_owned(), Test::Exists));
+        }
+        if entity == Entity::AuditLog {
+            // An instance that is younger has no entry of that age.
+            let stays = before("startDate", end).and(!expired.clone());
+            ended = ended.and(!related(Entity::ProcessInstance, INSTANCE, INSTANCE, stays));
         }
         each(shared, &snapshot, entity, &ended, |_, place, rows| {
             dying.push(Dying {

@@ -4,13 +4,15 @@
 //! operation takes turns with all other work of the partition, and an item that fails stops nothing
 //! but itself.
 
+use std::sync::Arc;
+
 use skep_protocol::values::{
     BatchItemResult, BatchOperationCreation, BatchOperationError, BatchOperationExecution,
     BatchOperationPartitionLifecycle,
 };
 use skep_protocol::{
-    BatchOperationExecutionIntent, BatchOperationPartitionLifecycleIntent, Command, Key,
-    OperationReference, RecordValue,
+    Actor, ActorKind, BatchOperationExecutionIntent, BatchOperationPartitionLifecycleIntent,
+    Command, Key, OperationReference, RecordValue,
 };
 
 use crate::behaviours::{channel, distribution};
@@ -121,7 +123,19 @@ pub(crate) fn items_ended(
         error_message,
     };
     p.event(operation, BatchOperationExecutionIntent::Executed, executed);
+    // Only the index of the operation's own partition knows its creator.
+    let creator = batch_operations::get(p.txn, operation)?.and_then(creator);
+    if let Some(record) = p.outcome.records.last_mut() {
+        record.actor = creator.map(Arc::new);
+    }
     go_on(p, operation, part)
+}
+
+fn creator(creation: BatchOperationCreation) -> Option<Actor> {
+    let mut kinds = [ActorKind::User, ActorKind::Client].into_iter();
+    let kind = kinds.find(|kind| kind.name() == creation.actor_type)?;
+    let (id, tool) = (creation.actor_id, None);
+    (!id.is_empty()).then_some(Actor { kind, id, tool })
 }
 
 /// If the command executes an item, and could not be evaluated: the item has failed.

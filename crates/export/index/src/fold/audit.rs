@@ -524,7 +524,10 @@ pub(super) fn attribute_to_batch(fold: &mut Fold, item: i64, kind: i64) -> Resul
             if row.number(Column::EntityKey) == Some(item) || timer == Some(item) {
                 row.set(Column::BatchOperationKey, operation)
                     .set(Column::BatchOperationType, kind);
-                if let Some((kind, id)) = &actor {
+                if let Some(creator) = &fold.exported.record.actor {
+                    set_actor(&mut row, creator.kind.name(), &creator.id);
+                } else if let Some((kind, id)) = &actor {
+                    // Earlier releases did not name the creator in each record.
                     row.set(Column::ActorType, *kind)
                         .set_text(Column::ActorId, id);
                 }

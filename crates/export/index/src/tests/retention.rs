@@ -74,6 +74,40 @@ fn ended_instances_go_with_all_their_rows() {
 }
 
 #[test]
+fn audit_entries_stay_as_long_as_their_instance() {
+    let retention = Retention {
+        age: Duration::from_hours(10),
+        ..Retention::default()
+    };
+    let settings = Settings {
+        retention,
+        ..Settings::default()
+    };
+    let (_directory, mut storage) = new(settings);
+    storage.change(|rows| {
+        // Running, ended recently, expired, and without an instance.
+        for (key, end) in [(10, None), (20, Some(15 * HOUR)), (30, Some(HOUR))] {
+            let mut row = rows.insert(Entity::ProcessInstance, key);
+            row.set(ProcessInstanceColumn::RootProcessInstanceKey, key);
+            row.set(ProcessInstanceColumn::StartDate, 0);
+            if let Some(end) = end {
+                row.set(ProcessInstanceColumn::EndDate, end);
+            }
+            rows.insert(Entity::AuditLog, key + 1)
+                .set(AuditLogColumn::Timestamp, 0)
+                .set(AuditLogColumn::ProcessInstanceKey, key);
+        }
+        rows.insert(Entity::AuditLog, 41)
+            .set(AuditLogColumn::Timestamp, 0);
+    });
+    storage.flush().unwrap();
+    expire(&storage.shared, 20 * HOUR).unwrap();
+    assert_eq!(left(&storage, Entity::AuditLog), [11, 21]);
+    expire(&storage.shared, 30 * HOUR).unwrap();
+    assert_eq!(left(&storage, Entity::AuditLog), [11]);
+}
+
+#[test]
 fn the_oldest_go_when_files_are_too_large() {
     let bytes = 90_000;
     let retention = Retention {

@@ -420,6 +420,10 @@ fn batch_has_the_rights_of_its_creator(root: User, north: User, reader: User) {
         counts("audit-logs", json!({"operationType": "CANCEL"})),
         [2, 4]
     );
+    // Also on the partitions that have not received the request.
+    let cancelled = root.search("audit-logs", &json!({"operationType": "CANCEL"}));
+    let has_actor = |entry: &Value| entry["actorId"].is_string();
+    assert!(cancelled.iter().all(has_actor), "{cancelled:?}");
 }
 
 fn history_is_deleted_only_with_the_permission(root: User, north: User, reader: User) {
