@@ -6,6 +6,7 @@
 use std::fs::File;
 use std::io::{Error, ErrorKind, Result};
 use std::path::Path;
+use std::time::Duration;
 
 use skep_exporter::{PositionFile, Progress};
 use skep_protocol::Position;
@@ -23,14 +24,34 @@ pub trait OtherIndexes: Send + Sync {
         is_stopping: &dyn Fn() -> bool,
     ) -> std::result::Result<(), NotGiven>;
 
+    /// The same, but only an index that has all of its history.
+    fn fetch_complete(
+        &self,
+        position: Position,
+        to: &Path,
+        is_stopping: &dyn Fn() -> bool,
+    ) -> std::result::Result<(), NotGiven>;
+
     /// Whether this replica is joining. Its index then waits for theirs and does not begin anew.
     fn is_learner(&self) -> bool;
 }
 
-/// Why no other replica gives its index.
+/// The index of a partition in its backups and its log archive.
+pub trait ArchivedIndex: Send + Sync {
+    /// Makes the index that continues at `progress`. It blocks; `stops_within` pauses for a time,
+    /// and says whether to give up.
+    fn rebuild(
+        &self,
+        progress: Progress,
+        to: &Path,
+        stops_within: &dyn Fn(Duration) -> bool,
+    ) -> std::result::Result<(), NotGiven>;
+}
+
+/// Why no index is given.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NotGiven {
-    /// There is no other replica, or none has an index.
+    /// The source has none.
     None,
     /// Another attempt may succeed.
     Failed(String),

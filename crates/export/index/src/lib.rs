@@ -33,8 +33,8 @@ pub use fold::Folder;
 pub use index::{Index, Statistics};
 pub use pending::{defer_damaged_segments, defer_segments};
 pub use pinned::{
-    PinnedFile, link_segment, pin, pinned_files, pinned_mark, pinned_pending, seal_pinned,
-    segment_files, verify_file,
+    PinnedFile, is_pinned_complete, link_segment, pin, pinned_files, pinned_mark, pinned_pending,
+    seal_pinned, segment_files, verify_file,
 };
 pub use retention::{Needs, Shortfall, Usage};
 pub use rows::{Row, Rows};

@@ -67,6 +67,12 @@ pub fn pinned_pending(directory: &Path) -> Result<Vec<String>, IndexError> {
     Ok(names)
 }
 
+/// Whether a pinned index has lost no history, and awaits none.
+pub fn is_pinned_complete(directory: &Path) -> Result<bool, IndexError> {
+    let is_intact = newest(directory)?.1.coverage.lost_until.is_none();
+    Ok(is_intact && pinned_pending(directory)?.is_empty())
+}
+
 /// The files of a pinned index.
 pub fn pinned_files(directory: &Path) -> Result<Vec<PinnedFile>, IndexError> {
     let (_, manifest) = newest(directory)?;

@@ -24,6 +24,7 @@ use skep_cluster::record::RecordService;
 use skep_cluster::router::Router;
 use skep_config::{BrokerConfig, ContinuousConfig};
 use skep_consumers::exporters::Exporters;
+use skep_consumers::temporary::repair::archived_index;
 use skep_data_dir::DataDir;
 use skep_data_dir::ownership::Ownership;
 use skep_engine::{Rules, TimeZone};
@@ -188,7 +189,8 @@ async fn start_replica(
     }
     if let Some(indexes) = indexes {
         let inbox = partition.inbox.clone();
-        indexes.start(id, &shared.data, inbox, other_indexes(shared, id));
+        let archive = archived_index(&shared.config, id, (exporters, indexes));
+        indexes.start(id, &shared.data, inbox, other_indexes(shared, id), archive);
         skep_consumers::rows::start(&shared.config, id, exporters, indexes)?;
     }
     let ended = Box::new(note_end(shared, id));

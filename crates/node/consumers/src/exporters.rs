@@ -395,7 +395,11 @@ impl Exporters {
         self.run(partition, format!("lag-{partition}-{id}"), monitor)
     }
 
-    fn lineage(&self, partition: PartitionId, log: Arc<Subscription>) -> Arc<StoreLineage> {
+    pub(crate) fn lineage(
+        &self,
+        partition: PartitionId,
+        log: Arc<Subscription>,
+    ) -> Arc<StoreLineage> {
         Arc::new(StoreLineage {
             partition,
             cluster: self.cluster.clone(),

@@ -6,12 +6,14 @@
 //! **Invariants**
 //! - An index has a low priority, and holds at most its share of the log. Its lag slows the admission
 //!   of new work; one that has stopped and is further behind is rebuilt.
-//! - A fault stops one index and nothing else. It begins anew with the partition's state.
+//! - A fault stops one index and nothing else. It is replaced by that of another replica, else by
+//!   one from the backup store, and only then begins anew with the partition's state.
 //! - Questions run on a few threads of their own; when too many wait, further ones are refused.
 
 pub mod backlog;
 mod feeding;
 pub mod pins;
+mod replacing;
 mod restoring;
 mod searchers;
 mod shown;
@@ -27,7 +29,7 @@ use skep_data_dir::{DataDir, Places, given_index};
 use skep_dispatch::QueryError;
 use skep_exporter::Feed;
 use skep_index::export::Hold;
-use skep_index::given::{OtherIndexes, remove};
+use skep_index::given::{ArchivedIndex, OtherIndexes, remove};
 use skep_index::{Index, Settings, Sizes, Usage};
 use skep_partition::Inbox;
 use skep_protocol::{PartitionId, Position};
@@ -211,6 +213,7 @@ impl Indexes {
         data: &DataDir,
         inbox: Inbox,
         others: Arc<dyn OtherIndexes>,
+        archive: Option<Box<dyn ArchivedIndex>>,
     ) {
         let settings = self.divide();
         let mut running = self.running();
@@ -231,7 +234,8 @@ impl Indexes {
             is_backed_up: self.config.backup,
             is_added: (data.restored().and_then(|marker| marker.message_partitions))
                 .is_some_and(|spread| partition.0 > spread),
-            others,
+            others: Arc::clone(&others),
+            archive: archive.filter(|_| !self.config.discards_missing),
             is_of_others: AtomicBool::new(false),
             restoring: Restoring {
                 partition: skep_backup::PartitionId(partition.0),
@@ -243,6 +247,9 @@ impl Indexes {
                 store: self.broker.backup.store.clone(),
                 reserved_bytes: self.broker.data.free_space_bytes,
                 discards_missing: self.config.discards_missing,
+                others,
+                given: given_index(data.path(), partition.0),
+                backlog: Arc::clone(&one.backlog),
             },
             settings: Settings {
                 hold: Arc::clone(&one.hold),
@@ -288,6 +295,7 @@ impl Indexes {
         remove(&directory.with_extension(pins::PINNED))?;
         remove(&directory.with_extension(pins::OFFERED))?;
         remove(&directory.with_extension(RESTORING))?;
+        remove(&directory.with_extension(replacing::REBUILT))?;
         remove(&directory)?;
         self.sizes.set(partition.0, 0);
         self.divide();

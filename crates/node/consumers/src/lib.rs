@@ -8,6 +8,7 @@ pub mod exporters;
 pub mod index;
 mod log_share;
 pub mod rows;
+pub mod temporary;
 #[cfg(test)]
 mod tests;
 

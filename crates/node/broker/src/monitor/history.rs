@@ -29,7 +29,9 @@ pub fn loss(usage: &Usage) -> Option<String> {
 /// The condition of an index that awaits history from another replica or from the backup store.
 pub fn of_pending(id: PartitionId, shown: &Shown) -> Option<(Kind, String)> {
     if shown.is_asking() {
-        let cause = format!("Partition {id} is fetching its history from another replica");
+        let cause = format!(
+            "Partition {id} is fetching its history from another replica or the backup store"
+        );
         return Some((Kind::HistoryTransfer, cause));
     }
     let count = shown.index()?.pending().len();

@@ -15,7 +15,7 @@ use prost::Message as _;
 use skep_exporter::Mark;
 use skep_governor::{Kind, read_in_pieces, work, write_in_pieces};
 use skep_index::given::{NotGiven, OtherIndexes, remove};
-use skep_index::{link_segment, pinned_mark, segment_files};
+use skep_index::{is_pinned_complete, link_segment, pinned_mark, segment_files};
 use skep_protocol::{PartitionId, Position};
 use skep_system::clock::process_nonce;
 use skep_transport::RequestError;
@@ -64,6 +64,7 @@ pub async fn offer(
         ticket,
         began,
         files: offered.files.clone(),
+        is_complete: is_pinned_complete(&offered.directory).unwrap_or(false),
     };
     let offered = Arc::new(offered);
     transfers
@@ -134,7 +135,33 @@ impl FromOthers {
         }
     }
 
-    async fn fetch_best(&self, position: Position, to: &Path) -> Result<(), TransferError> {
+    fn fetch_until(
+        &self,
+        fetch: impl Future<Output = Result<(), TransferError>>,
+        is_stopping: &dyn Fn() -> bool,
+    ) -> Result<(), NotGiven> {
+        let stopped = async {
+            while !is_stopping() {
+                tokio::time::sleep(STOP_INTERVAL).await;
+            }
+        };
+        self.runtime.block_on(async {
+            tokio::select! {
+                fetched = fetch => fetched.map_err(|error| match error {
+                    TransferError::NoIndex => NotGiven::None,
+                    error => NotGiven::Failed(error.to_string()),
+                }),
+                () = stopped => Err(NotGiven::Failed("the replica is stopping".to_owned())),
+            }
+        })
+    }
+
+    async fn fetch_best(
+        &self,
+        position: Position,
+        to: &Path,
+        needs_all: bool,
+    ) -> Result<(), TransferError> {
         let unfinished = to.with_extension("index-part");
         remove(&unfinished).map_err(disk)?;
         let wanted = IndexWanted {
@@ -151,13 +178,11 @@ impl FromOthers {
         });
         let mut best: Option<(IndexOffer, &Arc<dyn Leader>)> = None;
         let mut failure = TransferError::NoIndex;
+        let rank = |offer: &IndexOffer| (!offer.is_complete, offer.began);
         for offer in join_all(offers).await {
             match offer {
-                Ok(offer)
-                    if best
-                        .as_ref()
-                        .is_none_or(|best| offer.0.began < best.0.began) =>
-                {
+                Ok((offer, _)) if needs_all && !offer.is_complete => {}
+                Ok(offer) if best.as_ref().is_none_or(|it| rank(&offer.0) < rank(&it.0)) => {
                     best = Some(offer);
                 }
                 Ok(_) => {}
@@ -267,20 +292,16 @@ impl OtherIndexes for FromOthers {
         to: &Path,
         is_stopping: &dyn Fn() -> bool,
     ) -> Result<(), NotGiven> {
-        let stopped = async {
-            while !is_stopping() {
-                tokio::time::sleep(STOP_INTERVAL).await;
-            }
-        };
-        self.runtime.block_on(async {
-            tokio::select! {
-                fetched = self.fetch_best(position, to) => fetched.map_err(|error| match error {
-                    TransferError::NoIndex => NotGiven::None,
-                    error => NotGiven::Failed(error.to_string()),
-                }),
-                () = stopped => Err(NotGiven::Failed("the replica is stopping".to_owned())),
-            }
-        })
+        self.fetch_until(self.fetch_best(position, to, false), is_stopping)
+    }
+
+    fn fetch_complete(
+        &self,
+        position: Position,
+        to: &Path,
+        is_stopping: &dyn Fn() -> bool,
+    ) -> Result<(), NotGiven> {
+        self.fetch_until(self.fetch_best(position, to, true), is_stopping)
     }
 
     fn is_learner(&self) -> bool {

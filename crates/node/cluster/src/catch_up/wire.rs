@@ -93,6 +93,9 @@ pub struct IndexOffer {
     /// Its files.
     #[prost(message, repeated, tag = "3")]
     pub files: Vec<IndexFile>,
+    /// Whether it is known to have all of its history.
+    #[prost(bool, tag = "4")]
+    pub is_complete: bool,
 }
 
 /// A file of an index.
@@ -298,6 +301,7 @@ mod tests {
         assert_eq!(&index.encode()[..], b"\x01\x02\x08\x03\x10\xac\x02");
         assert_eq!(&piece.encode()[..], b"\x01\x03\x08\x07\x10\x02\x18\xac\x02");
         let offer = IndexOffer {
+            is_complete: false,
             ticket: 7,
             began: 5,
             files: vec![IndexFile {

@@ -130,7 +130,7 @@ impl StoreLineage {
     }
 
     /// Whether a store accepts the cluster. Fails if that cannot be told for now.
-    pub(super) fn is_admitted(&self) -> Result<bool, String> {
+    pub(crate) fn is_admitted(&self) -> Result<bool, String> {
         let Some(store) = self.store.clone() else {
             return Ok(false);
         };

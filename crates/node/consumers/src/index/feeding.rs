@@ -15,7 +15,7 @@ use skep_exporter::thread::export_until_failure;
 use skep_exporter::{
     Election, ExportError, Exported, Exporter, Mark, PositionFile, Progress, Source, Worker,
 };
-use skep_index::given::{NotGiven, OtherIndexes};
+use skep_index::given::{ArchivedIndex, OtherIndexes};
 use skep_index::{Index, IndexWriter, Settings, defer_damaged_segments, given};
 use skep_partition::{Bookkeeping, Event, FrozenContent, Inbox, LocalPosition, next_after};
 use skep_protocol::{
@@ -40,9 +40,7 @@ const NICENESS: i32 = 3;
 /// Interval at which the index writes what it has; it does so sooner when its memory is full.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(60);
 /// How often an index that waits for the state looks whether it is to stop.
-const STOP_INTERVAL: Duration = Duration::from_millis(200);
-/// How long an index from another replica waits for the log that follows it.
-const GIVEN_TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const STOP_INTERVAL: Duration = Duration::from_millis(200);
 /// First pause after a failure; it doubles with each further one.
 const RETRY_MIN: Duration = Duration::from_secs(1);
 /// Longest pause of a replica that waits for another one's index, or for which a change waits.
@@ -79,7 +77,9 @@ pub struct Feeding {
     pub is_added: bool,
     /// The partition's other replicas.
     pub others: Arc<dyn OtherIndexes>,
-    /// Whether an index of theirs was taken over since the start.
+    /// Its backups, with the log archive.
+    pub archive: Option<Box<dyn ArchivedIndex>>,
+    /// Whether an index of theirs or from the archive was taken over since the start.
     pub is_of_others: AtomicBool,
     pub settings: Settings,
     pub log: Arc<Subscription>,
@@ -90,10 +90,10 @@ pub struct Feeding {
 }
 
 /// Why the index cannot go on for now.
-struct Fault {
-    reason: String,
+pub(super) struct Fault {
+    pub reason: String,
     /// Whether it has to begin anew, since its files or its rows are wrong.
-    begins_anew: bool,
+    pub begins_anew: bool,
 }
 
 impl<E: std::error::Error> From<E> for Fault {
@@ -136,7 +136,7 @@ impl Feeding {
                 },
             };
             // A replica that is new or was away gets a snapshot as a matter of course.
-            if self.is_overtaken() {
+            if self.is_overtaken() || self.shown.has_replacement() {
                 self.shown.set(None);
                 continue;
             }
@@ -156,7 +156,7 @@ impl Feeding {
         }
     }
 
-    fn is_stopping(&self) -> bool {
+    pub(super) fn is_stopping(&self) -> bool {
         self.backlog.feed.stops_within(Duration::ZERO)
     }
 
@@ -168,6 +168,7 @@ impl Feeding {
 
     /// Feeds the index until the feed is stopped or something fails.
     fn feed(&self, anew: bool) -> Result<(), Fault> {
+        self.shown.set_replacement(false);
         let stored = match anew {
             true => None,
             false => {
@@ -198,6 +199,13 @@ impl Feeding {
             return self.feed_from(given, None);
         }
         if anew && let Some(progress) = self.without_damaged_segments()? {
+            drop(state);
+            return self.feed_from(progress, None);
+        }
+        if may_ask
+            && awaits_absent
+            && let Some(progress) = self.ask_archive(begin, anew)?
+        {
             drop(state);
             return self.feed_from(progress, None);
         }
@@ -274,7 +282,7 @@ impl Feeding {
     }
 
     /// Begins with the index that came with the partition's content, if one did.
-    fn take_given(&self) {
+    pub(super) fn take_given(&self) {
         match given::take(&self.given, &self.directory, &self.position) {
             Ok(false) => {}
             Ok(true) => {
@@ -293,62 +301,9 @@ impl Feeding {
         }
     }
 
-    /// Takes over the index of another replica, which still has what had ended before this one was
-    /// lost. Returns where it goes on; `None` if the index has to begin anew.
-    fn ask_others(
-        &self,
-        position: Position,
-        awaits_absent: bool,
-    ) -> Result<Option<Progress>, Fault> {
-        // Read first: a learner stays one until its index is open.
-        let is_learner = self.others.is_learner();
-        let waits = self.shown.ask() && awaits_absent;
-        let reason = match self.fetch(position) {
-            Ok(progress) => return Ok(Some(progress)),
-            Err(NotGiven::None) => return Ok(None),
-            Err(NotGiven::Failed(reason)) => reason,
-        };
-        // Beginning anew gives up the history for good, and the others may be about to leave.
-        if is_learner || waits || self.is_stopping() || self.shown.is_receiving() {
-            return Err(Fault {
-                reason: format!("no other replica gives its index ({reason})"),
-                begins_anew: false,
-            });
-        }
-        info!(
-            partition = self.partition.0,
-            reason, "no other replica gives its index"
-        );
-        Ok(None)
-    }
-
-    fn fetch(&self, position: Position) -> Result<Progress, NotGiven> {
-        self.others
-            .fetch(position, &self.given, &|| self.is_stopping())?;
-        self.is_of_others.store(true, Ordering::Relaxed);
-        self.take_given();
-        let begun = Instant::now();
-        let failed = |reason: &str| NotGiven::Failed(reason.to_owned());
-        loop {
-            let written = self.written().map_err(|fault| failed(&fault.reason))?;
-            let written = written.ok_or_else(|| failed("it cannot be used"))?;
-            let kept = self.kept().map_err(|fault| failed(&fault.reason))?;
-            if kept.contains(&written.next) {
-                return Ok(written);
-            }
-            // This replica may not have the entries yet that the other one has indexed.
-            if written.next < *kept.start()
-                || begun.elapsed() > GIVEN_TIMEOUT
-                || self.backlog.feed.stops_within(STOP_INTERVAL)
-            {
-                return Err(failed("this replica's log does not continue it"));
-            }
-        }
-    }
-
     /// Where the index goes on; `None` if it has nothing, or if the log has no longer, or not yet,
     /// what follows.
-    fn stored(&self) -> Result<Option<Progress>, Fault> {
+    pub(super) fn stored(&self) -> Result<Option<Progress>, Fault> {
         let Some(progress) = self.written()? else {
             return Ok(None);
         };
@@ -356,7 +311,7 @@ impl Feeding {
     }
 
     /// How far the index on disk is.
-    fn written(&self) -> Result<Option<Progress>, Fault> {
+    pub(super) fn written(&self) -> Result<Option<Progress>, Fault> {
         if !self.directory.exists() {
             return Ok(None);
         }
@@ -364,7 +319,7 @@ impl Feeding {
     }
 
     /// The entries at which an index can go on.
-    fn kept(&self) -> Result<RangeInclusive<skep_protocol::Index>, Fault> {
+    pub(super) fn kept(&self) -> Result<RangeInclusive<skep_protocol::Index>, Fault> {
         Ok(self.log.first()?..=self.log.appended_end()?)
     }
 }
@@ -560,7 +515,10 @@ impl Exporter for Indexer {
 
     fn is_full(&self) -> bool {
         let is_awaited = self.checkpoint.is_some() || self.pins.is_wanted();
-        is_awaited || self.writer.is_full() || self.backlog.is_long()
+        is_awaited
+            || self.shown.has_replacement()
+            || self.writer.is_full()
+            || self.backlog.is_long()
     }
 
     fn flush(&mut self) -> Result<Mark, ExportError> {
@@ -568,6 +526,9 @@ impl Exporter for Indexer {
         if self.index.statistics().is_damaged {
             let reason = "a file is damaged";
             return Err(ExportError::Log(reason.to_owned()));
+        }
+        if self.shown.has_replacement() {
+            return Err(ExportError::Log("it is being replaced".to_owned()));
         }
         self.backlog.written();
         self.pins.written();

@@ -1,5 +1,6 @@
 //! Restores the pending segments of an open index, newest first: from the data that an in-place
-//! restore has kept, or else from any backup that has them.
+//! restore has kept, or else from any backup that has them. Failing that, it fetches the complete
+//! index of another replica, whose segments may have been joined since.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -15,12 +16,14 @@ use skep_backup_service::store::open_blob_store;
 use skep_config::BackupStoreConfig;
 use skep_data_dir::Places;
 use skep_governor::{Kind, work};
-use skep_index::given::remove;
+use skep_index::given::{OtherIndexes, remove};
 use skep_index::{Index, IndexError, link_segment, segment_files};
 use skep_system::backoff::Backoff;
 use skep_system::shutdown::unless;
+use tokio::runtime::Runtime;
 use tracing::{info, warn};
 
+use crate::index::backlog::Backlog;
 use crate::index::shown::Shown;
 
 /// The ending of the directory with the segment that is being restored.
@@ -47,6 +50,10 @@ pub struct Restoring {
     pub reserved_bytes: u64,
     /// Whether to give up what the store lacks.
     pub discards_missing: bool,
+    pub others: Arc<dyn OtherIndexes>,
+    /// Where an index of theirs waits until it is taken over.
+    pub given: PathBuf,
+    pub backlog: Arc<Backlog>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -98,7 +105,7 @@ impl Restoring {
         let (stop, (is_running, ended)) = (cancel.clone(), std::sync::mpsc::channel::<()>());
         let thread = std::thread::Builder::new().name("index-restore".to_owned());
         let thread = thread.spawn(move || {
-            runtime.block_on(unless(stop.cancelled(), this.run(&index, &shown)));
+            this.run(&index, &shown, &runtime, &stop);
             drop(is_running);
             // A store that hangs must not hold up the broker's shutdown.
             runtime.shutdown_background();
@@ -107,16 +114,22 @@ impl Restoring {
         Ok(Some(Running(cancel, Some(thread))))
     }
 
-    async fn run(&self, index: &Index, shown: &Shown) {
+    fn run(&self, index: &Index, shown: &Shown, runtime: &Runtime, stop: &Cancel) {
         let (partition, staging) = (self.partition.0, self.directory.with_extension(RESTORING));
         let mut backoff = Backoff::new(RETRY_MIN, SEARCH_PAUSE_MAX);
         loop {
-            let attempt = self.attempt(index, shown, &staging).await;
+            let Some(attempt) = complete(runtime, stop, self.attempt(index, shown, &staging))
+            else {
+                return;
+            };
             // The next attempt reports a failure.
             let _ = remove(&staging);
             let Err(obstacle) = attempt else {
                 return info!(partition, "the history is restored");
             };
+            if !matches!(obstacle, Obstacle::Full) && self.replace(index, shown, stop) {
+                return;
+            }
             let mut pause = backoff.advance();
             match obstacle {
                 Obstacle::Missing(reason) if self.discards_missing => {
@@ -134,8 +147,24 @@ impl Restoring {
             }
             warn!(partition, reason = %obstacle, again_in = ?pause, "some history cannot be restored");
             shown.set_restore_failure(Some(obstacle.to_string()));
-            tokio::time::sleep(pause).await;
+            let pause = async { tokio::time::sleep(pause).await };
+            if complete(runtime, stop, pause).is_none() {
+                return;
+            }
         }
+    }
+
+    /// Has the index replaced by a complete one, if another replica has that.
+    fn replace(&self, index: &Index, shown: &Shown, stop: &Cancel) -> bool {
+        let is_stopping = || stop.is_cancelled();
+        let fetched = (self.others).fetch_complete(index.indexed(), &self.given, &is_stopping);
+        if fetched.is_err() {
+            shown.stop_receiving();
+            return stop.is_cancelled();
+        }
+        shown.set_replacement(true);
+        self.backlog.request_flush();
+        true
     }
 
     /// Restores all segments that can be had.
@@ -203,4 +232,13 @@ impl Restoring {
         let free = skep_system::disk::space(&self.directory)?.free;
         (free > needed).then_some(()).ok_or(Obstacle::Full)
     }
+}
+
+/// Blocks until the work is done; `None` if it is stopped first.
+fn complete<T>(runtime: &Runtime, stop: &Cancel, work: impl Future<Output = T>) -> Option<T> {
+    let mut result = None;
+    runtime.block_on(unless(stop.cancelled(), async {
+        result = Some(work.await)
+    }));
+    result
 }

@@ -1,6 +1,7 @@
 //! What others see of a partition's index.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use antidote::Mutex;
@@ -26,6 +27,8 @@ pub struct Shown {
     received_at: Mutex<Option<Instant>>,
     /// Since when the replica asks the others for their index, until it has one.
     asking_since: Mutex<Option<Instant>>,
+    /// Whether a complete index waits to take the place of this one.
+    has_replacement: AtomicBool,
 }
 
 impl Shown {
@@ -86,6 +89,19 @@ impl Shown {
     /// Notes that another replica is sending its index.
     pub fn received(&self) {
         *self.received_at.lock() = Some(Instant::now());
+    }
+
+    /// Notes that this transfer has failed, and the replica keeps the index that it has.
+    pub(super) fn stop_receiving(&self) {
+        *self.received_at.lock() = None;
+    }
+
+    pub(super) fn has_replacement(&self) -> bool {
+        self.has_replacement.load(Ordering::Acquire)
+    }
+
+    pub(super) fn set_replacement(&self, has_one: bool) {
+        self.has_replacement.store(has_one, Ordering::Release);
     }
 
     /// Whether that index is awaited.

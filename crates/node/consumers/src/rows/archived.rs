@@ -1,35 +1,23 @@
 //! Exports rows that the index lacks, from temporary indexes: `docs/internals/row-export.md`.
 
-mod batches;
-mod limits;
-mod rebuild;
 mod replay;
 mod selection;
-mod temporary;
 
-use std::path::PathBuf;
+use std::sync::Arc;
 
 use skep_config::BrokerConfig;
-use skep_index::Settings;
 use skep_index::export::{Changes, Replicator};
 use skep_protocol::Position;
 
 use super::{Archive, Rebuilt};
 use crate::exporters::Seen;
-use limits::{POLL_INTERVAL, WINDOW_RECORDS};
-use rebuild::{Advance, Rebuild};
+use crate::temporary::Context;
+use crate::temporary::limits::{POLL_INTERVAL, WINDOW_RECORDS};
+use crate::temporary::rebuild::{Advance, Rebuild};
 use replay::Replaying;
 
-/// What the temporary indexes of one exporter and partition are made from.
-struct Context {
-    seen: Seen,
-    directory: PathBuf,
-    settings: Settings,
-    /// Free disk space below which processing stops.
-    reserved_bytes: u64,
-}
-
 struct Archived {
+    seen: Seen,
     context: Context,
     catching_up: Option<Rebuild>,
     replaying: Option<Replaying>,
@@ -37,24 +25,12 @@ struct Archived {
 
 /// `None` without the continuous backup.
 pub fn open(config: &BrokerConfig, seen: &Seen) -> Option<Box<dyn Archive>> {
-    let index = config
-        .index
-        .as_ref()
-        .filter(|_| seen.lineage.has_archive())?;
     Some(Box::new(Archived {
-        context: Context {
-            seen: seen.clone(),
-            directory: index.directory.join(crate::index::TEMPORARY),
-            settings: Settings::configured(config, index),
-            reserved_bytes: config.data.free_space_bytes,
-        },
+        context: Context::new(config, Arc::clone(&seen.store), Some(seen.id.clone()))?,
+        seen: seen.clone(),
         catching_up: None,
         replaying: None,
     }))
-}
-
-fn text(error: impl std::fmt::Display) -> String {
-    error.to_string()
 }
 
 impl Archived {
@@ -77,7 +53,7 @@ impl Archived {
         Ok(match rebuild.advance(context, target)? {
             Advance::Working => Rebuilt::Working,
             Advance::Waiting => {
-                context.seen.feed.stops_within(POLL_INTERVAL);
+                self.seen.feed.stops_within(POLL_INTERVAL);
                 Rebuilt::Working
             }
             Advance::Ready(rows) if rows.complete_after() <= after => Rebuilt::Ready(rows),
@@ -107,19 +83,19 @@ impl Archive for Archived {
 
     fn release(&mut self) {
         self.catching_up = None;
-        if !self.context.seen.feed.orders().leads {
+        if !self.seen.feed.orders().leads {
             self.replaying = None;
         }
     }
 
     fn replay(&mut self, replicator: &mut Replicator, live: &Changes) -> Result<bool, String> {
         let context = &self.context;
-        let done = context
+        let done = self
             .seen
             .status
             .replay()
             .filter(skep_exporter::ReplayProgress::is_done);
-        let request = context.seen.feed.orders().replay;
+        let request = self.seen.feed.orders().replay;
         let request = request.filter(|one| done.is_none_or(|done| done.id < one.id));
         self.replaying.take_if(|one| !one.continues(request, live));
         let Some(request) = request else {
@@ -128,7 +104,10 @@ impl Archive for Archived {
         let failed = |reason| format!("cannot replay the log archive: {reason}");
         let replaying = match &mut self.replaying {
             Some(replaying) => replaying,
-            none => none.insert(Replaying::begin(context, request, live).map_err(failed)?),
+            none => {
+                let status = Arc::clone(&self.seen.status);
+                none.insert(Replaying::begin(context, status, request, live).map_err(failed)?)
+            }
         };
         replaying.step(context, replicator, live).map_err(failed)
     }

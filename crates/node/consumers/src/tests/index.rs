@@ -40,6 +40,10 @@ impl OtherIndexes for Other {
         Ok(())
     }
 
+    fn fetch_complete(&self, _: Position, _: &Path, _: &dyn Fn() -> bool) -> Result<(), NotGiven> {
+        Err(NotGiven::None)
+    }
+
     fn is_learner(&self) -> bool {
         self.voter.is_none()
     }
@@ -65,7 +69,7 @@ impl Replica {
         let mut subscribers = Subscribers::new(Box::new(inbox.clone()), Index(0));
         indexes.subscribe(PARTITION, data, &mut subscribers);
         subscribers.attach(&mut log.raft);
-        indexes.start(PARTITION, data, inbox, Arc::new(other));
+        indexes.start(PARTITION, data, inbox, Arc::new(other), None);
         let store = PartitionStore::open(&data.partition(PARTITION.0), &StoreOptions::default());
         let store = Arc::new(store.unwrap());
         let empty = Overlay::new(store.clone());

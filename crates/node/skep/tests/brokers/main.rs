@@ -51,6 +51,7 @@ mod history_segments;
 mod identity_recovery;
 mod import;
 mod in_place;
+mod index_repair;
 mod keeper;
 mod keys_above;
 mod large_entries;

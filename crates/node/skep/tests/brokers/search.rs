@@ -94,7 +94,7 @@ fn instances_are_found_at_once_and_after_a_crash() {
 }
 
 /// Changes a byte in the middle of each file below a directory.
-fn damage(directory: &Path) {
+pub fn damage(directory: &Path) {
     for entry in std::fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {

@@ -4,23 +4,25 @@
 //! and no index from before its last gap is used.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use skep_exporter::{Gap, Replay, ReplayProgress};
+use skep_exporter::{Gap, Lineage as _, Replay, ReplayProgress, Status};
 use skep_index::export::{Changes, Cursor, Deletion, Replicator, Since};
 use skep_index::{Folder, Retention};
 use skep_protocol::{Intent, LogEntry, Need, Position, PurgeIntent, RecordType, RecordValue};
 use tracing::{error, info};
 
-use super::batches::{Batches, Next};
-use super::limits::{DELETIONS, SLICE, WINDOW_RECORDS};
-use super::rebuild::{Advance, Rebuild};
 use super::selection::Window;
-use super::{Context, text};
+use crate::temporary::batches::{Batches, Next};
+use crate::temporary::limits::{DELETIONS, SLICE, WINDOW_RECORDS};
+use crate::temporary::rebuild::{Advance, Rebuild};
+use crate::temporary::{Context, text};
 
 /// A replay of one partition.
 pub struct Replaying {
     request: Replay,
+    status: Arc<Status>,
     progress: ReplayProgress,
     /// Searches the archive for deletions.
     scan: Batches,
@@ -36,22 +38,27 @@ pub struct Replaying {
 
 impl Replaying {
     /// Begins, or continues where a former leader has stopped.
-    pub fn begin(context: &Context, request: Replay, live: &Changes) -> Result<Replaying, String> {
+    pub fn begin(
+        context: &Context,
+        status: Arc<Status>,
+        request: Replay,
+        live: &Changes,
+    ) -> Result<Replaying, String> {
         let (id, until) = (request.id, live.position());
-        let (from, at) =
-            if let Some(known) = context.seen.status.replay().filter(|one| one.id == id) {
-                (known.from, known.at)
-            } else {
-                let from = context.seen.lineage.position_before(request.from)?;
-                let from = match Batches::after(Position(0)).fetch(context)? {
-                    // The time precedes the archive, so its position is unknown.
-                    Next::Gap(last) if last >= from => context.seen.lineage.beginning()?,
-                    _ => from,
-                };
-                (from, from)
+        let (from, at) = if let Some(known) = status.replay().filter(|one| one.id == id) {
+            (known.from, known.at)
+        } else {
+            let from = context.lineage.position_before(request.from)?;
+            let from = match Batches::after(Position(0)).fetch(context)? {
+                // The time precedes the archive, so its position is unknown.
+                Next::Gap(last) if last >= from => context.lineage.beginning()?,
+                _ => from,
             };
+            (from, from)
+        };
         Ok(Replaying {
             request,
+            status,
             progress: ReplayProgress {
                 id,
                 from,
@@ -102,12 +109,12 @@ impl Replaying {
         if self.progress.is_done() {
             (self.window, self.rebuild) = (None, None);
             info!(
-                partition = context.seen.partition.0,
-                exporter = context.seen.id,
+                partition = context.lineage.partition.0,
+                exporter = context.exporter.as_deref(),
                 "the replay has ended"
             );
         }
-        context.seen.status.set_replay(self.progress);
+        self.status.set_replay(self.progress);
         Ok(has_more)
     }
 
@@ -120,7 +127,7 @@ impl Replaying {
         let mut next = Some(Cursor::START);
         while let Some(cursor) = next {
             let (batch, rest) = live
-                .portion(context.seen.partition, since, cursor)
+                .portion(context.lineage.partition, since, cursor)
                 .map_err(text)?;
             for deletion in batch.deletions {
                 match deletion {
@@ -190,13 +197,13 @@ impl Replaying {
             Advance::Working => {}
             Advance::Waiting => return Ok(false),
             Advance::Impossible(reason) => {
-                report_gap(context, at, until, &reason);
+                report_gap(context, &self.status, at, until, &reason);
                 self.progress.at = until;
             }
             Advance::Ready(rows) => {
                 if rows.complete_after() > at {
                     let reason = "the backups and the log archive do not reach back that far";
-                    report_gap(context, at, rows.complete_after(), reason);
+                    report_gap(context, &self.status, at, rows.complete_after(), reason);
                 }
                 self.window = Some(Window {
                     cursor: Cursor::START,
@@ -223,15 +230,15 @@ fn remember(deleted: &mut HashSet<i64>, key: i64) -> Result<(), String> {
     Ok(())
 }
 
-fn report_gap(context: &Context, after: Position, last: Position, reason: &str) {
-    let (seen, first) = (&context.seen, after.next());
+fn report_gap(context: &Context, status: &Status, after: Position, last: Position, reason: &str) {
+    let first = after.next();
     error!(
-        partition = seen.partition.0,
-        exporter = seen.id,
+        partition = context.lineage.partition.0,
+        exporter = context.exporter.as_deref(),
         first = first.0,
         last = last.0,
         reason,
         "gap in the replay: the changes at these positions cannot be recovered"
     );
-    seen.status.add_gap(Gap { first, last });
+    status.add_gap(Gap { first, last });
 }

@@ -13,7 +13,7 @@ use skep_query::{
     VariableColumn,
 };
 
-use super::{Context, text};
+use crate::temporary::{Context, text};
 
 /// One snapshot of a temporary index, on its way to the sink.
 pub struct Window {
@@ -51,7 +51,7 @@ impl Window {
         };
         let read = self
             .rows
-            .portion(context.seen.partition, since, self.cursor);
+            .portion(context.lineage.partition, since, self.cursor);
         let (all, cursor) = read.map_err(text)?;
         let patterns = context.settings.hidden_variables.iter();
         let hidden: Vec<_> = patterns.map(|one| Pattern::new(one)).collect();

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -9,6 +10,7 @@ use skep_backup::{
     BackupError, BackupId, BackupState, RestoreError, RetryPolicy, StoredIndex, list_backups,
     read_backup,
 };
+use skep_exporter::{Lineage as _, Progress};
 use skep_index::export::{Changes, Hold};
 use skep_index::{Retention, Settings};
 use skep_protocol::Position;
@@ -17,8 +19,8 @@ use tracing::{info, warn};
 
 use super::Context;
 use super::batches::Next;
+use super::files::{Download, Fault, Temporary, check_disk};
 use super::limits::{BASES_TRIED, SLICE, SPARE_BYTES};
-use super::temporary::{Download, Fault, Temporary, check_disk};
 use crate::exporters::lineage::ask;
 
 /// The outcome of a limited amount of work.
@@ -57,10 +59,10 @@ impl Rebuild {
         within: RangeInclusive<Position>,
         retention: Retention,
     ) -> Result<Rebuild, String> {
-        let ancestry = context.seen.store.ancestry()?;
-        let partitions = context.seen.lineage.partition_count();
+        let ancestry = context.lineage.ancestry()?;
+        let partitions = context.lineage.partition_count();
         let partition = ancestry.partition;
-        let backups = ask(&context.seen.store.runtime, async move {
+        let backups = ask(&context.lineage.runtime, async move {
             list_backups(
                 &*ancestry.store,
                 partitions,
@@ -131,6 +133,16 @@ impl Rebuild {
         match &self.stage {
             Stage::Feeding(temporary) => temporary.base,
             _ => Position::NONE,
+        }
+    }
+
+    /// Links the index into a directory once it is [`Advance::Ready`].
+    pub fn keep(&mut self, progress: Progress, to: &Path) -> Result<(), String> {
+        match &mut self.stage {
+            Stage::Feeding(temporary) if temporary.batches.position == progress.position => {
+                temporary.keep(progress, to)
+            }
+            _ => Err("the log archive has no batch that ends at the state".to_owned()),
         }
     }
 
@@ -213,7 +225,7 @@ impl Rebuild {
             }
         };
         let temporary = Temporary::open(context, files, self.settings.clone())?;
-        let (partition, exporter) = (context.seen.partition.0, &context.seen.id);
+        let (partition, exporter) = (context.lineage.partition.0, context.exporter.as_deref());
         info!(
             partition,
             exporter,
@@ -245,8 +257,8 @@ fn stored_index(
     backup: BackupId,
     position: Position,
 ) -> Result<Option<StoredIndex>, String> {
-    let ancestry = context.seen.store.ancestry()?;
-    ask(&context.seen.store.runtime, async move {
+    let ancestry = context.lineage.ancestry()?;
+    ask(&context.lineage.runtime, async move {
         let manifests = match read_backup(&*ancestry.store, backup, &RetryPolicy::never()).await {
             Ok((_, manifests)) => manifests,
             Err(error @ BackupError::Store { .. }) => return Err(RestoreError::from(error)),

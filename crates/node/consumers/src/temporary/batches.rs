@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Instant;
 
 use bytes::Bytes;
-use skep_exporter::{ArchiveReader, ArchivedBatch};
+use skep_exporter::{ArchiveReader, ArchivedBatch, Lineage as _};
 use skep_protocol::{LogEntry, Position};
 
 use super::limits::ARCHIVER_PATIENCE;
@@ -43,7 +43,7 @@ impl Batches {
             // A reader that has failed may have passed over a segment.
             let mut reader = match self.reader.take() {
                 Some(reader) => reader,
-                None => context.seen.lineage.read_after(self.position)?,
+                None => context.lineage.read_after(self.position)?,
             };
             self.read = reader.read()?.into();
             self.reader = Some(reader);

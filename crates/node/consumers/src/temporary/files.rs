@@ -1,14 +1,15 @@
 //! The files of a temporary index, which are removed when it is dropped.
 
-use std::path::PathBuf;
+use std::fs::File;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::time::Duration;
 
 use skep_backup::{Cancel, RestoreError, RestoreOptions, StoredIndex, restore_index};
-use skep_exporter::Exporter as _;
+use skep_exporter::{Exporter as _, Progress};
 use skep_index::export::Changes;
-use skep_index::{Index, IndexError, IndexWriter, Settings, pinned_mark};
+use skep_index::{Index, IndexError, IndexWriter, Settings, given, pin, pinned_mark};
 use skep_protocol::Position;
 
 use super::batches::Batches;
@@ -74,14 +75,15 @@ impl Download {
     pub fn start(context: &Context, stored: StoredIndex) -> Result<Download, String> {
         let sizes = stored.files.iter().map(|file| file.bytes);
         check_disk(context, sizes.fold(0, u64::saturating_add))?;
-        let (from, directory) = (context.seen.store.ancestry()?, Directory::new(context));
+        let (from, directory) = (context.lineage.ancestry()?, Directory::new(context));
         // Commands come first.
-        let options = RestoreOptions {
+        let mut options = RestoreOptions {
             parallelism: 1,
             ..RestoreOptions::default()
         };
+        options.local.index = Some(context.local.clone());
         let (cancel, (sender, result)) = (options.cancel.clone(), sync_channel(1));
-        context.seen.store.runtime.spawn(async move {
+        context.lineage.runtime.spawn(async move {
             let restored =
                 restore_index(&from.store, from.partition, &stored, &directory.0, &options).await;
             sender.send(restored.map(|()| directory)).is_ok()
@@ -115,7 +117,7 @@ pub struct Temporary {
     /// The position of its backup.
     pub base: Position,
     /// Dropped after the writer.
-    _directory: Directory,
+    directory: Directory,
 }
 
 impl Temporary {
@@ -142,7 +144,7 @@ impl Temporary {
             index,
             batches: Batches::after(base),
             base,
-            _directory: directory,
+            directory,
         })
     }
 
@@ -151,7 +153,7 @@ impl Temporary {
         let writer = &mut self.writer;
         let fed = self.batches.consume(target, |entry, _| {
             writer
-                .add_batch(context.seen.partition, entry)
+                .add_batch(context.lineage.partition, entry)
                 .map_err(text)?;
             if writer.is_full() {
                 let mark = writer.flush().map_err(text)?;
@@ -160,6 +162,18 @@ impl Temporary {
             Ok(())
         });
         fed.map_err(|reason| fault(&self.index, reason))
+    }
+
+    /// Links its files into a directory, as an index that continues at `progress`.
+    pub fn keep(&mut self, progress: Progress, to: &Path) -> Result<(), String> {
+        let mark = self.writer.flush().map_err(text)?;
+        pin(&self.directory.0, mark, to).map_err(text)?;
+        // A download does not sync.
+        for file in std::fs::read_dir(to).map_err(text)? {
+            let file = file.and_then(|file| File::open(file.path()));
+            file.and_then(|file| file.sync_all()).map_err(text)?;
+        }
+        given::complete(to, progress).map_err(text)
     }
 
     pub fn rows(&self) -> Result<Changes, String> {

@@ -1,0 +1,64 @@
+//! Makes the replacement for an index that is damaged or lost, and that no other replica has.
+
+use std::path::Path;
+use std::time::Duration;
+
+use skep_config::BrokerConfig;
+use skep_exporter::Progress;
+use skep_index::Retention;
+use skep_index::given::{ArchivedIndex, NotGiven};
+use skep_protocol::{PartitionId, Position};
+use tracing::warn;
+
+use super::Context;
+use super::limits::POLL_INTERVAL;
+use super::rebuild::{Advance, Rebuild};
+use crate::exporters::Exporters;
+use crate::index::Indexes;
+
+/// The archived index of a partition that is subscribed; `None` without the continuous backup.
+pub fn archived_index(
+    config: &BrokerConfig,
+    partition: PartitionId,
+    (exporters, indexes): (&Exporters, &Indexes),
+) -> Option<Box<dyn ArchivedIndex>> {
+    let lineage = exporters.lineage(partition, indexes.row_source(partition)?.log);
+    Some(Box::new(Context::new(config, lineage, None)?))
+}
+
+impl ArchivedIndex for Context {
+    fn rebuild(
+        &self,
+        progress: Progress,
+        to: &Path,
+        stops_within: &dyn Fn(Duration) -> bool,
+    ) -> Result<(), NotGiven> {
+        if !self.lineage.is_admitted().map_err(NotGiven::Failed)? {
+            return Err(NotGiven::None);
+        }
+        // The running index removes what is too old, by the cluster's clock.
+        let retention = Retention {
+            age: Duration::MAX,
+            bytes: u64::MAX,
+            rules: Vec::new(),
+        };
+        // Without a backup of the index, nothing shows that the archive will ever reach the state.
+        let (target, bases) = (progress.position, Position(1)..=progress.position);
+        let mut rebuild =
+            Rebuild::plan(self, target, bases, retention).map_err(NotGiven::Failed)?;
+        let mut pause = Duration::ZERO;
+        while !stops_within(pause) {
+            pause = match rebuild.advance(self, target).map_err(NotGiven::Failed)? {
+                Advance::Working => Duration::ZERO,
+                Advance::Waiting => POLL_INTERVAL,
+                Advance::Ready(_) => return rebuild.keep(progress, to).map_err(NotGiven::Failed),
+                Advance::Impossible(reason) => {
+                    let partition = self.lineage.partition.0;
+                    warn!(partition, reason, "the backup store cannot give the index");
+                    return Err(NotGiven::None);
+                }
+            };
+        }
+        Err(NotGiven::Failed("the replica is stopping".to_owned()))
+    }
+}
