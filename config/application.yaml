@@ -279,7 +279,7 @@ zeebe:
       hiddenVariables:
       # Whether backups have the index. Without it, searches after a restore find nothing that had ended before.
       backup: true
-      # Gives up the history that HISTORY_MISSING reports as damaged or absent in the backup store. Remove it afterwards.
+      # Gives up history that a restore or a running broker cannot get from the backup store. Remove it afterwards.
       discardMissingHistory: false
     documents:
       # Document directory of an earlier release, which is imported. If not given, documents below the data directory of a single broker.

@@ -15,6 +15,16 @@ use crate::inventory::fetch::DamageKind;
 /// Why a restore failed, and what the user can do.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
+    /// Something besides the state cannot be read, and only the operator may do without it.
+    #[error("{subject} cannot be restored: {cause}. {remedy}")]
+    Omission {
+        /// What it is.
+        subject: String,
+        /// Why it cannot be read.
+        cause: Box<RestoreError>,
+        /// How to restore without it.
+        remedy: &'static str,
+    },
     /// The id is unknown.
     #[error(
         "Could not find a completed backup with id {backup}. List the backups and choose a completed one"
@@ -354,6 +364,7 @@ impl RestoreError {
             Self::AtWork { .. } => 46,
             Self::BrokerRuns { .. } => 47,
             Self::Cancelled => 50,
+            Self::Omission { cause, .. } => cause.exit_code(),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Retries calls that failed for a transient reason, a limited number of times.
+//! Retries calls that failed for a transient reason, a limited number of times or for a limited time.
 //!
 //! Only for calls that may be repeated: reads, conditional puts whose `AlreadyExists` is examined,
 //! puts of content-addressed objects, and deletions.
@@ -7,12 +7,15 @@ use std::time::Duration;
 
 use skep_blob::BlobError;
 use skep_system::backoff::Backoff;
+use tokio::time::Instant;
 
 /// How often and how long to retry.
 #[derive(Clone, Copy, Debug)]
 pub struct RetryPolicy {
     /// Attempts in all, at least one.
     pub attempts_max: u32,
+    /// Further attempts follow until this time has passed since the first.
+    pub patience: Duration,
     /// Pause after the first failure; doubled after each further one.
     pub pause: Duration,
     /// The longest pause.
@@ -27,6 +30,7 @@ impl Default for RetryPolicy {
     fn default() -> Self {
         Self {
             attempts_max: 5,
+            patience: Duration::ZERO,
             pause: Duration::from_millis(500),
             pause_max: Duration::from_secs(10),
             seed: 0,
@@ -49,10 +53,11 @@ impl RetryPolicy {
     where
         F: Future<Output = Result<T, BlobError>>,
     {
-        let mut attempt = 1;
+        let (mut attempt, begun) = (1, Instant::now());
+        let may_retry = |attempt| attempt < self.attempts_max || begun.elapsed() < self.patience;
         loop {
             match call().await {
-                Err(e) if e.is_transient() && attempt < self.attempts_max => {
+                Err(e) if e.is_transient() && may_retry(attempt) => {
                     tokio::time::sleep(self.pause_after(attempt, e.path())).await;
                     attempt += 1;
                 }
@@ -119,6 +124,17 @@ mod tests {
             attempts(RetryPolicy::never(), BlobErrorKind::Timeout, 1).await,
             (1, false)
         );
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn patience_outlasts_the_attempts_and_ends() {
+        let policy = RetryPolicy {
+            patience: Duration::from_secs(300),
+            ..RetryPolicy::default()
+        };
+        let outage = |failures| attempts(policy, BlobErrorKind::Unreachable, failures);
+        assert_eq!(outage(20).await, (21, true));
+        assert!(!outage(100).await.1);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Keeps users and rights over an in-place restore, and lets a locked-out administrator back in.
+//! Keeps users and rights over a restore, and lets a locked-out administrator back in.
 //!
 //! **Invariants**
 //! - Every broker has saved the identity before the restore is committed, and no change of it is
@@ -6,6 +6,9 @@
 //! - The saved identity is applied once: the state remembers the restore. So every broker may send
 //!   it, at every start.
 //! - Write access to a data directory is the only proof that the way back in accepts.
+
+pub(crate) mod stored;
+pub(crate) mod tables;
 
 use std::path::Path;
 use std::sync::Arc;

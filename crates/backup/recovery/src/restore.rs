@@ -3,6 +3,7 @@
 pub(crate) mod added;
 mod exporters;
 pub(crate) mod grown;
+mod identity;
 mod index;
 pub(crate) mod journal;
 mod layout;
@@ -13,6 +14,7 @@ pub(crate) mod tests;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::join_all;
 use skep_backup::history::layouts::StoredLayout;
@@ -35,6 +37,7 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 pub use self::layout::{LayoutSource, describe as describe_layout};
+use crate::identity::stored::Newest;
 pub use crate::planning::WantedPoint;
 use crate::planning::plan;
 use crate::restore::index::GivenIndex;
@@ -56,6 +59,10 @@ pub struct RestoreRequest {
     pub layout: LayoutSource,
     /// Leaves ended history in the store, from where the running broker gets it.
     pub defers_history: bool,
+    /// Replaces the users and rights of the restore point by the newest ones in the store.
+    pub keeps_identity: bool,
+    /// How long an outage of the store may interrupt the download.
+    pub patience: Duration,
 }
 
 /// The result of a successful restore.
@@ -75,6 +82,8 @@ pub struct Restored {
     pub notes: Vec<String>,
     /// Whether the base backup is from before documents were part of backups.
     pub predates_documents: bool,
+    /// Whether the users and rights are the newest ones in the store.
+    pub has_newest_identity: bool,
     /// The layout of the restored cluster.
     pub layout: Layout,
     /// How that differs from the restore point.
@@ -143,12 +152,29 @@ struct Found {
     /// How many partitions the restored cluster has: those, or more.
     partition_count: u32,
     chosen: layout::Chosen,
+    identity: Newest,
 }
 
 impl Found {
     fn layout(&self, config: &BrokerConfig) -> Layout {
         let chosen = self.chosen.layout.clone();
         chosen.unwrap_or_else(|| (*config.cluster.layout()).clone())
+    }
+
+    fn restored(&self, config: &BrokerConfig, outcome: Outcome) -> Restored {
+        Restored {
+            outcome,
+            point: self.point,
+            place: self.place.clone(),
+            added: self.added(),
+            timeline: self.number,
+            notes: self.notes.clone(),
+            layout: self.layout(config),
+            layout_difference: self.chosen.difference.clone(),
+            predates_documents: (self.backup.cluster.partitions.iter())
+                .all(|one| one.identity.state_version < FeatureLevel::V3.0),
+            has_newest_identity: !matches!(self.identity, Newest::Unknown),
+        }
     }
 
     fn added(&self) -> u32 {
@@ -202,24 +228,15 @@ pub async fn restore(
             timeline: None,
             notes: Vec::new(),
             predates_documents: false,
+            has_newest_identity: false,
             layout: skep_data_dir::starting_layout(config)?,
             layout_difference: None,
         });
     }
     let mut found = find(config, store, request).await?;
     found.notes.extend(found.without_index(config));
-    let restored = |outcome| Restored {
-        outcome,
-        point: found.point,
-        place: found.place.clone(),
-        added: found.added(),
-        timeline: found.number,
-        notes: found.notes.clone(),
-        layout: found.layout(config),
-        layout_difference: found.chosen.difference.clone(),
-        predates_documents: (found.backup.cluster.partitions.iter())
-            .all(|one| one.identity.state_version < FeatureLevel::V3.0),
-    };
+    found.notes.extend(found.identity.note());
+    let restored = |outcome| found.restored(config, outcome);
     if !is_to_be_filled(directory, found.point, nonce)? {
         return Ok(restored(already(directory)));
     }
@@ -229,10 +246,11 @@ pub async fn restore(
     let Some(target) = RestoreTarget::begin(directory, found.point, nonce)? else {
         return Ok(restored(Outcome::Already { has_run: false }));
     };
-    let options = RestoreOptions {
+    let mut options = RestoreOptions {
         cancel,
         ..RestoreOptions::default()
     };
+    options.retry.patience = request.patience;
     let filling = Filling {
         partitions: &found.backup.partitions,
         counted: found.counted,
@@ -243,8 +261,14 @@ pub async fn restore(
         progress,
         options,
     };
-    match filling.fill(config, request.defers_history).await {
-        Ok(missing) => {
+    let filled = async {
+        let missing = filling.fill(config, request.defers_history).await?;
+        let marker = marker(&found, nonce);
+        found.identity.save(target.staging(), &marker)?;
+        Ok((missing, marker))
+    };
+    match filled.await {
+        Ok((missing, marker)) => {
             if let Some(log) = &found.timeline {
                 // An added partition has no past, even if the timeline later had one with its id.
                 let partitions = found
@@ -257,7 +281,7 @@ pub async fn restore(
                     .collect();
                 exporters::carry(config, &**store, log, partitions, target.staging()).await;
             }
-            target.commit(&marker(&found, nonce))?;
+            target.commit(&marker)?;
             let mut restored = restored(Outcome::Done);
             restored.notes.extend(missing);
             Ok(restored)
@@ -349,27 +373,27 @@ async fn find(
         notes,
     } = plan(&mut planner, wanted.point, wanted.timeline).await?;
     let newest_ms = planner.newest_ms().await.ok();
+    let point = RestorePoint {
+        backup: moment.base.cluster.backup_id,
+        cut: moment.cut.unwrap_or(CutId::NONE),
+    };
+    let at = (point, moment.timeline.as_deref());
+    let identity = Box::pin(identity::to_keep((config, wanted), store, &mut planner, at)).await?;
     let recorded = planner.recorded();
     let timelines = recorded.history.all().len() as u32;
     let is_by_time = matches!(wanted.point, WantedPoint::At(_) | WantedPoint::Newest);
-    let stored = match moment
-        .timeline
-        .as_ref()
-        .filter(|log| !log.is_empty() && wanted.layout != LayoutSource::InEffect)
+    let log = moment.timeline.as_ref();
+    let stored = match log.filter(|log| !log.is_empty() && wanted.layout != LayoutSource::InEffect)
     {
         Some(log) => StoredLayout::of_log(&**store, log, &search.retry).await?,
         None => Vec::new(),
     };
+    let uploaders = moment.base.partitions.iter().map(|it| it.identity.node_id);
     let facts = layout::Facts {
         node: config.node_id,
         configured: &config.cluster.configured,
         stored: &stored,
-        uploaders: moment
-            .base
-            .partitions
-            .iter()
-            .map(|it| it.identity.node_id)
-            .collect(),
+        uploaders: uploaders.collect(),
         partitions: moment.partition_count(),
         time_ms: moment.time_ms,
     };
@@ -390,10 +414,8 @@ async fn find(
             ..moment.base.clone()
         },
         counted: moment.partition_count(),
-        point: RestorePoint {
-            backup: moment.base.cluster.backup_id,
-            cut: moment.cut.unwrap_or(CutId::NONE),
-        },
+        point,
+        identity,
         place: is_by_time.then(|| Place::of(&moment)),
         timeline: moment.timeline.clone(),
         key_ceiling: key_ceiling(&**store, &recorded.backups, &search.retry).await?,
@@ -513,6 +535,7 @@ impl Filling<'_> {
                 hidden_variables: &index.hidden_variables,
                 journal: self.journal(manifest.identity.partition),
                 defers_history,
+                discards_missing: index.discards_missing,
             };
             let mut options = self.options.clone();
             options.local.index = Some(index.directory.join(format!("partition-{partition}")));

@@ -19,7 +19,6 @@ pub mod follow;
 mod generation;
 mod growth;
 mod identity;
-mod identity_tables;
 pub mod index;
 mod limits;
 mod newest_identity;

@@ -158,6 +158,8 @@ pub async fn rehearse(
 
     let begun = Instant::now();
     let request = RestoreRequest {
+        keeps_identity: false,
+        patience: Duration::ZERO,
         defers_history: false,
         layout: LayoutSource::InEffect,
         timeline: continued.map(|plan| plan.timeline),

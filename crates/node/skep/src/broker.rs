@@ -99,6 +99,7 @@ pub async fn run(BrokerArguments { drill, config }: BrokerArguments) -> Result<(
     let asked = Asked::read(&env::var("ZEEBE_RESTORE").unwrap_or_default())?;
     if asked == Asked::Restore {
         let arguments = OfflineArguments {
+            restore_identity: false,
             point: PointArguments {
                 timeline: timeline_of_environment()?,
                 ..PointArguments::default()
@@ -246,17 +247,17 @@ async fn restore_first(
             "--timeline does not apply to a backup id. Give --restore a time, or now",
         ));
     }
-    restore::restore_configured(
-        config,
-        first.choice,
-        first.timeline.or(timeline_of_environment()?),
-        "",
-        false,
-        restore::layout_source(LayoutSource::SingleBroker)?,
-        false,
-    )
-    .await
-    .map(drop)
+    let options = restore::Options {
+        timeline: first.timeline.or(timeline_of_environment()?),
+        nonce: "",
+        dry_run: false,
+        layout: restore::layout_source(LayoutSource::SingleBroker)?,
+        defers_history: false,
+        restores_identity: false,
+    };
+    restore::restore_configured(config, first.choice, options)
+        .await
+        .map(drop)
 }
 
 fn announce_standby(config: &BrokerConfig, listening: Listening, format: LogFormat) {

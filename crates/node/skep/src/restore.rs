@@ -29,6 +29,9 @@ use crate::interrupt::Interrupts;
 use crate::noun::Noun;
 use crate::{configuration, dev_folder, logging};
 
+/// A store that throttles or restarts is back within this time, and a failed restore starts over.
+const OUTAGE_PATIENCE: std::time::Duration = std::time::Duration::from_secs(180);
+
 /// Runs the selected operation.
 pub async fn run(target: &Target, noun: Noun<Verb, OfflineArguments>) -> Result<(), Failure> {
     match noun.into_verb(Verb::Offline) {
@@ -102,20 +105,18 @@ async fn restore_directory(
     for warning in &configuration.warnings {
         warn!("{warning}");
     }
-    let (nonce, dry_run) = (&arguments.nonce, arguments.dry_run);
-    let result = restore_configured(
-        &configuration.read,
-        choice,
+    let options = Options {
         timeline,
-        nonce,
-        dry_run,
-        layout_source(match arguments.configured_layout {
+        nonce: &arguments.nonce,
+        dry_run: arguments.dry_run,
+        layout: layout_source(match arguments.configured_layout {
             true => LayoutSource::Configuration,
             false => LayoutSource::Automatic,
         })?,
-        arguments.defer_history,
-    )
-    .await?;
+        defers_history: arguments.defer_history,
+        restores_identity: arguments.restore_identity,
+    };
+    let result = restore_configured(&configuration.read, choice, options).await?;
     arguments.output.result(&result)
 }
 
@@ -149,16 +150,42 @@ fn is_set(variable: &str) -> Result<bool, Failure> {
     }
 }
 
+/// How a data directory is restored.
+pub struct Options<'a> {
+    pub timeline: Option<u32>,
+    pub nonce: &'a str,
+    pub dry_run: bool,
+    pub layout: LayoutSource,
+    pub defers_history: bool,
+    pub restores_identity: bool,
+}
+
+impl Options<'_> {
+    /// Adds what the environment asks for.
+    fn request(
+        self,
+        config: &BrokerConfig,
+        choice: RestoreChoice,
+    ) -> Result<RestoreRequest, Failure> {
+        Ok(RestoreRequest {
+            layout: self.layout,
+            defers_history: deferral(self.defers_history, config)?,
+            keeps_identity: !(self.restores_identity || is_set("ZEEBE_RESTORE_IDENTITY")?),
+            patience: OUTAGE_PATIENCE,
+            timeline: self.timeline,
+            point: choice.wanted(),
+            nonce: self.nonce.to_owned(),
+            dry_run: self.dry_run,
+        })
+    }
+}
+
 /// The same with a configuration that has been read, after logging has started. Returns the result
 /// for programs.
 pub async fn restore_configured(
     config: &BrokerConfig,
     choice: RestoreChoice,
-    timeline: Option<u32>,
-    nonce: &str,
-    dry_run: bool,
-    layout: LayoutSource,
-    defers_history: bool,
+    options: Options<'_>,
 ) -> Result<serde_json::Value, Failure> {
     let Some(store) = &config.backup.store else {
         return Err(Failure::new(
@@ -170,14 +197,8 @@ pub async fn restore_configured(
     // The store is opened but not probed: probing writes, and read permission must be enough for a
     // restore.
     let store = open_blob_store(store)?;
-    let request = RestoreRequest {
-        layout,
-        defers_history: deferral(defers_history, config)?,
-        timeline,
-        point: choice.wanted(),
-        nonce: nonce.to_owned(),
-        dry_run,
-    };
+    let request = options.request(config, choice)?;
+    let dry_run = request.dry_run;
     info!(
         store = %store.location(),
         directory = %config.data.directory.display(),

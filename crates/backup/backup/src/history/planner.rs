@@ -186,7 +186,7 @@ impl<'a> Planner<'a> {
                 .records_left(&self.facts.surveys[leg])
                 .await?;
             notes.extend((records > 0).then(|| {
-                Omission::ArchiveTail.note(format!("{records} archived records follow this restore point. They cannot be restored, because not all partitions have archived a cut after them"))
+                Omission::ArchiveTail.note(format!("{records} archived records follow this restore point. They are not restored, because not all partitions have archived a cut after them. When the cluster runs, 'skep standby diverged --timeline {timeline}' lists their work and the command that brings it back"))
             }));
         }
         Ok(Plan {

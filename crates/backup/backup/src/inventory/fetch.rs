@@ -29,9 +29,6 @@ pub enum DamageKind {
     /// It cannot be decrypted.
     #[error("damaged: it was changed, or encrypted with another key")]
     Sealed,
-    /// The store fails to read this object of an index, for example because of a bad sector.
-    #[error("unreadable: {0}")]
-    Unreadable(String),
     /// Its bytes are damaged.
     #[error("damaged: {0}")]
     Chunk(#[from] ChunkError),
@@ -215,8 +212,6 @@ async fn read_object(
         BlobErrorKind::NotFound => DamageKind::Missing,
         BlobErrorKind::Archived => DamageKind::Archived,
         BlobErrorKind::Damaged => DamageKind::Sealed,
-        // The cause is unknown: enough to do without an index, but not to write off a state.
-        BlobErrorKind::Other if object.stored.of_index => DamageKind::Unreadable(error.to_string()),
         _ => return Err(FetchError::Other(error.into())),
     };
     Err(FetchError::Damage { path, kind })

@@ -18,6 +18,7 @@
 //!   older than the longest lease, as a collector renews the mark of what it is about to delete.
 
 mod journal;
+mod scrub;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -63,6 +64,8 @@ pub struct CopyOptions {
     pub holder: String,
     /// The copying process' clock, in milliseconds since 1970.
     pub now_ms: u64,
+    /// How long a verification of the other store is trusted; `None` never reads it back.
+    pub verify_within: Option<Duration>,
     /// Applies to each call to either store.
     pub retry: RetryPolicy,
 }
@@ -76,6 +79,8 @@ pub struct CopyReport {
     pub bytes_copied: u64,
     /// Objects that were there already.
     pub there: u64,
+    /// How many of them were damaged, and have been replaced.
+    pub repaired: u64,
     /// Segments of the journal behind the backup that were copied; their bytes count, too.
     pub segments: u64,
     /// Gaps that the archive in the other store has got, because the source lacks those entries.
@@ -182,6 +187,9 @@ pub async fn copy_backup(
         copy.partition(part, &mut report).await?;
     }
     copy.complete(&parts).await?;
+    if report.there > 0 {
+        report.repaired = copy.scrub().await?;
+    }
     let manifests: Vec<_> = parts.into_iter().map(|part| part.manifest).collect();
     let archive = journal::ArchiveCopy {
         from,

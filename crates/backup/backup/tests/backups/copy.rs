@@ -16,6 +16,7 @@ const HOUR: Duration = Duration::from_secs(60 * 60);
 
 async fn copy(from: &BlobRef, to: &BlobRef, backup: u64) -> Result<CopyReport, CopyError> {
     let options = CopyOptions {
+        verify_within: None,
         parallelism: 2,
         holder: "copy".to_owned(),
         now_ms: 1_000,
@@ -276,4 +277,35 @@ async fn a_copy_times_out_only_without_progress() {
     };
     assert!(hours > 18 && report.there == 0, "{hours} h, {report:?}");
     has_all(&store, 1, &parts).await;
+}
+
+#[tokio::test]
+async fn a_copy_repairs_what_it_has_not_verified_recently() {
+    let (from, parts) = with_backup().await;
+    let to: BlobRef = Arc::new(MemoryBlobStore::new());
+    let repaired_at = async |time: Duration| {
+        let options = CopyOptions {
+            parallelism: 2,
+            holder: "copy".to_owned(),
+            now_ms: time.as_millis() as u64,
+            verify_within: Some(2 * HOUR),
+            retry: RetryPolicy::never(),
+        };
+        let report = copy_backup(&from, &to, BackupId::new(1), &Silent, &options).await;
+        report.unwrap().repaired
+    };
+    let rot = async || {
+        let chunks = skep_blob::list_sorted(&*to, "chunks", usize::MAX).await;
+        let path = &chunks.unwrap()[0].path;
+        let mut bytes = to.get(path).await.unwrap().to_vec();
+        *bytes.last_mut().unwrap() ^= 1;
+        to.put(path, bytes.into()).await.unwrap();
+    };
+    assert_eq!(repaired_at(HOUR).await, 0);
+    rot().await;
+    assert_eq!(repaired_at(HOUR).await, 1);
+    rot().await;
+    assert_eq!(repaired_at(2 * HOUR).await, 0);
+    assert_eq!(repaired_at(4 * HOUR).await, 1);
+    has_all(&to, 1, &parts).await;
 }

@@ -234,6 +234,7 @@ async fn an_undone_growth_leaves_no_records_to_its_successor() {
 async fn a_copy_has_the_archives_of_added_partitions() {
     let ((from, _), to) = (cluster(4).await, store().1);
     let options = CopyOptions {
+        verify_within: None,
         parallelism: 2,
         holder: "copy".to_owned(),
         now_ms: 1_000,

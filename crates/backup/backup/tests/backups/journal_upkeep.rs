@@ -114,6 +114,7 @@ async fn a_copied_backup_goes_on_with_its_journal() {
     let (_, to) = store();
     let copy = async || {
         let options = CopyOptions {
+            verify_within: None,
             parallelism: 2,
             holder: "copy".to_owned(),
             now_ms: 1_000,
@@ -255,6 +256,7 @@ async fn gaps_of_copies(holds: bool) -> (u64, usize) {
         trim(&*from, now_ms, now_ms, &retry).await.unwrap();
         if hours % 10 == 1 {
             let options = CopyOptions {
+                verify_within: None,
                 parallelism: 2,
                 holder: "copy".to_owned(),
                 now_ms,
@@ -290,6 +292,7 @@ async fn a_copy_fills_earlier_timelines_and_passes_old_damage() {
     let ((ours, from), (theirs, to)) = (store(), store());
     let retry = RetryPolicy::never();
     let options = CopyOptions {
+        verify_within: None,
         parallelism: 2,
         holder: "copy".to_owned(),
         now_ms: 1_000,

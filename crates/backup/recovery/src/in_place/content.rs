@@ -36,6 +36,9 @@ pub async fn fill(
         let work = async {
             let store = open_blob_store(&store).map_err(|error| error.to_string())?;
             let request = RestoreRequest {
+                // The running brokers have it.
+                keeps_identity: false,
+                patience: std::time::Duration::ZERO,
                 layout: LayoutSource::InEffect,
                 // Only backups with an index keep its segments in the store.
                 defers_history: config.index.as_ref().is_some_and(|it| it.backup),

@@ -1,14 +1,12 @@
 //! Restores the index of a partition: from the backup, and for a moment with the records of the
 //! journal, so that searches find what had ended right before it.
 //!
-//! **Invariant**: an index that cannot be restored is left out, and the state is not concerned.
+//! **Invariant**: an index is left out only if the operator has allowed that.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use skep_backup::{
-    PartitionManifest, RestoreError, RestoreOptions, StoredIndex, read_backup, restore_index,
-};
+use skep_backup::{PartitionManifest, RestoreError, RestoreOptions, StoredIndex, restore_index};
 use skep_blob::BlobRef;
 use skep_data_dir::given_index;
 use skep_exporter::{Exporter as _, Progress};
@@ -19,6 +17,8 @@ use skep_protocol::{Epoch, PartitionId, Position, Sequence};
 use tokio::runtime::Handle;
 
 use crate::restore::journal::{Bundles, Journal};
+
+const WITHOUT_HISTORY: &str = "Repeat the restore when the store is available or repaired ('skep backup verify --repair'), or restore another backup. To do without this history, set zeebe.broker.index.discardMissingHistory=true";
 
 /// An index that is being restored.
 pub struct GivenIndex<'a> {
@@ -32,11 +32,13 @@ pub struct GivenIndex<'a> {
     pub journal: Option<Journal>,
     /// Whether older segments are left to the running broker.
     pub defers_history: bool,
+    /// Whether the operator does without history that cannot be read.
+    pub discards_missing: bool,
 }
 
 impl GivenIndex<'_> {
-    /// Restores the index, so that it goes on with the first record of the new log. If it is
-    /// damaged, the partition is restored without it, and the result says what history is missing.
+    /// Restores the index, so that it goes on with the first record of the new log. The
+    /// result says what history is missing.
     pub async fn fill(
         self,
         staging: &Path,
@@ -72,6 +74,7 @@ impl GivenIndex<'_> {
                 .fill_from(from, stored, &directory, store, options)
                 .await;
         }
+        let discards_missing = self.discards_missing;
         let completed = match restored {
             Ok(()) => self.complete(directory.clone()).await,
             Err(error) => Err(error),
@@ -79,16 +82,17 @@ impl GivenIndex<'_> {
         let reason = match completed {
             Ok(()) => return Ok(note),
             Err(RestoreError::Cancelled) => return Err(RestoreError::Cancelled),
+            Err(cause) if !discards_missing => {
+                return Err(RestoreError::Omission {
+                    subject: format!("the history of partition {partition}"),
+                    cause: Box::new(cause),
+                    remedy: WITHOUT_HISTORY,
+                });
+            }
             Err(RestoreError::ChunkDamaged { path, kind, .. }) => format!("{path} is {kind}"),
-            Err(
-                RestoreError::Unauthorized(error)
-                | RestoreError::Unreachable(error)
-                | RestoreError::Store(error),
-            ) => {
-                // After an outage, another attempt gets the history. But a store may also fail for
-                // one object for ever, while it serves all others.
-                read_backup(store.as_ref(), backup, &options.retry).await?;
-                error.to_string()
+            // The setting does not give up history for an outage.
+            Err(error @ (RestoreError::Unauthorized(_) | RestoreError::Unreachable(_))) => {
+                return Err(error);
             }
             Err(error) => error.to_string(),
         };
@@ -201,7 +205,7 @@ fn feed(
 mod tests {
     use std::sync::Arc;
 
-    use skep_backup::{BackupId, RetryPolicy, StoredFile};
+    use skep_backup::{BackupId, RetryPolicy, StoredFile, read_backup};
     use skep_blob::testkit::{Fault, FaultyBlobStore, Plan};
     use skep_blob::{BlobErrorKind, MemoryBlobStore};
 
@@ -209,7 +213,7 @@ mod tests {
     use crate::restore::tests::back_up;
 
     #[tokio::test]
-    async fn only_an_outage_of_the_whole_store_fails_the_restore() {
+    async fn history_is_left_out_only_on_request_and_never_for_an_outage() {
         let memory: BlobRef = Arc::new(MemoryBlobStore::new());
         for partition in 1..=2 {
             back_up(&memory, partition, [(vec![1], vec![2])].into()).await;
@@ -228,7 +232,8 @@ mod tests {
             chunks: manifests[0].chunks.clone(),
         };
         let staging = tempfile::tempdir().unwrap();
-        let fill = async |plan| {
+        let fill = async |kind, discards_missing| {
+            let plan = Plan::From(0, Fault::Refuse(kind));
             let store: BlobRef = Arc::new(FaultyBlobStore::new(memory.clone(), plan));
             let given = GivenIndex {
                 manifest: &manifests[0],
@@ -236,22 +241,25 @@ mod tests {
                 hidden_variables: &[],
                 journal: None,
                 defers_history: false,
+                discards_missing,
             };
             given.fill(staging.path(), &store, &options).await
         };
-        for kind in [
-            BlobErrorKind::NotFound,
-            BlobErrorKind::Archived,
-            BlobErrorKind::Damaged,
-            BlobErrorKind::Unauthorized,
-            BlobErrorKind::Unreachable,
-            BlobErrorKind::Other,
+        for (kind, code, can_be_left_out) in [
+            (BlobErrorKind::NotFound, 21, true),
+            (BlobErrorKind::Archived, 21, true),
+            (BlobErrorKind::Damaged, 21, true),
+            (BlobErrorKind::Other, 32, true),
+            (BlobErrorKind::Unauthorized, 30, false),
+            (BlobErrorKind::Unreachable, 31, false),
         ] {
-            let note = fill(Plan::Nth(0, Fault::Refuse(kind))).await;
-            assert!(note.unwrap().unwrap().contains("had ended"), "{kind:?}");
-            assert!(!given_index(staging.path(), 1).exists());
+            let error = fill(kind, false).await.unwrap_err();
+            assert_eq!(error.exit_code(), code, "{error}");
+            assert!(error.to_string().contains("history of partition 1"));
+            let note = fill(kind, true).await.ok().flatten();
+            let is_left_out = note.is_some_and(|note| note.contains("had ended"));
+            assert_eq!(is_left_out, can_be_left_out, "{kind:?}");
+            assert!(!is_left_out || !given_index(staging.path(), 1).exists());
         }
-        let outage = fill(Plan::From(0, Fault::Refuse(BlobErrorKind::Unreachable))).await;
-        assert!(matches!(outage, Err(RestoreError::Unreachable(_))));
     }
 }

@@ -249,6 +249,8 @@ impl Node {
         let source = Source::new("", "", variables).unwrap();
         let config = BrokerConfig::from_source(&source).unwrap();
         let request = RestoreRequest {
+            keeps_identity: false,
+            patience: Duration::ZERO,
             defers_history: false,
             layout: LayoutSource::InEffect,
             timeline: None,

@@ -23,9 +23,9 @@ use skep_system::clock::now_ms;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
+use crate::identity::tables::Tables;
 use crate::standby::data::StandbyData;
 use crate::standby::follow::{Data as _, Follower, Status};
-use crate::standby::identity_tables::Tables;
 use crate::standby::limits::{
     IDENTITY_AGE_MAX, IDENTITY_POLL, IDENTITY_RETRY, IDENTITY_TIMEOUT, STALL_MS,
 };
@@ -273,7 +273,8 @@ impl StandbyData {
             None => start.cursor.log == first.log && reader.tail_in(&first.log).is_none(),
         };
         if is_further {
-            let tables = Tables::of_moment(&self.store, &start.moment).await?;
+            let tables =
+                Tables::of_moment(&self.store, &start.moment, RetryPolicy::never()).await?;
             reader.at = Some(Followed { tail, tables });
         }
         Ok(())

@@ -10,7 +10,7 @@ use skep_data_dir::IdentityFile;
 use skep_identity::Entry;
 use tokio::time::Instant;
 
-use crate::standby::identity_tables::Tables;
+use crate::identity::tables::Tables;
 
 /// The identity at a place in the log of partition 1.
 #[derive(Clone, Serialize, Deserialize)]

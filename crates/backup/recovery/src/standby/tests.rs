@@ -108,6 +108,8 @@ impl Site {
             cut => at(cut),
         };
         let request = RestoreRequest {
+            keeps_identity: false,
+            patience: Duration::ZERO,
             defers_history: false,
             layout: LayoutSource::InEffect,
             point,

@@ -120,6 +120,7 @@ fn print(id: BackupId, location: &str, report: CopyReport, json: bool) -> Result
         copied,
         bytes_copied,
         there,
+        repaired,
         segments,
         gaps,
         ..
@@ -127,7 +128,7 @@ fn print(id: BackupId, location: &str, report: CopyReport, json: bool) -> Result
     if json {
         let report = serde_json::json!({
             "backupId": id, "copiedObjects": copied, "copiedBytes": bytes_copied, "presentObjects": there,
-            "copiedSegments": segments, "newGaps": gaps,
+            "copiedSegments": segments, "newGaps": gaps, "repairedObjects": repaired,
         });
         return output::print_line(format_args!("{report}"));
     }
@@ -135,8 +136,12 @@ fn print(id: BackupId, location: &str, report: CopyReport, json: bool) -> Result
         0 => String::new(),
         _ => format!(" Of the journal behind it, {segments} segments were copied."),
     };
+    let repairs = match repaired {
+        0 => String::new(),
+        _ => format!(" {repaired} of those were damaged, and have been replaced."),
+    };
     output::print_line(format_args!(
-        "Backup {id} is in {location}: {copied} objects copied ({}), {there} were there already.{journal}",
+        "Backup {id} is in {location}: {copied} objects copied ({}), {there} were there already.{repairs}{journal}",
         HumanBytes(bytes_copied),
     ))
 }

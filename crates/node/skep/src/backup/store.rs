@@ -108,6 +108,7 @@ impl Store {
         let options = CopyOptions {
             parallelism: READS,
             holder: holder("copy"),
+            verify_within: self.config.backup.keeper.verify_within,
             now_ms: now_ms(),
             retry: RetryPolicy::default(),
         };

@@ -127,6 +127,10 @@ pub struct OfflineArguments {
     /// variable ZEEBE_RESTORE_DEFER_HISTORY
     #[arg(long)]
     pub defer_history: bool,
+    /// Also go back to the users, passwords and rights of the restore point, instead of keeping the
+    /// newest ones in the store; variable ZEEBE_RESTORE_IDENTITY
+    #[arg(long)]
+    pub restore_identity: bool,
     /// Print what would be done, without reading the content or changing anything
     #[arg(long)]
     pub dry_run: bool,

@@ -83,9 +83,14 @@ pub fn say(restored: &Restored, config: &BrokerConfig, request: &RestoreRequest)
         .gateway
         .as_ref()
         .is_some_and(|it| it.authentication.is_none());
-    if !is_open && !matches!(restored.outcome, Outcome::Already { .. }) {
+    let is_new = !matches!(restored.outcome, Outcome::Already { .. });
+    if is_new && restored.has_newest_identity {
+        info!(
+            "The users, passwords, roles and authorizations are the newest ones in the backup store; --restore-identity takes those of the restore point instead"
+        );
+    } else if is_new && !is_open {
         warn!(
-            "An offline restore brings the users, passwords, roles and authorizations of {point}. Repeat later revocations and password changes before clients connect. 'skep identity recover-admin' sets an administrator's password"
+            "This restore brings the users, passwords, roles and authorizations of {point}. Repeat later revocations and password changes before clients connect. 'skep identity recover-admin' sets an administrator's password"
         );
     }
     say_layout(restored, config, request);
@@ -156,7 +161,7 @@ fn after(place: &Place, has_notes: bool) -> String {
         0 if has_notes => ". The warnings above name what is not restored.".to_owned(),
         0 => ". The backup store has nothing after it.".to_owned(),
         lost => format!(
-            ". The last {} of work are not restored.{reason}",
+            ". At least the last {} of work are not restored.{reason}",
             long(lost)
         ),
     }
@@ -210,6 +215,7 @@ mod tests {
             timeline: None,
             notes: Vec::new(),
             predates_documents: false,
+            has_newest_identity: false,
             outcome: Outcome::Done,
             point: RestorePoint {
                 backup: BackupId::new(7),

@@ -208,7 +208,7 @@ fn a_rebuilt_index_is_reported_also_after_a_restart_and_a_restore() {
 }
 
 #[test]
-fn a_damaged_index_in_a_backup_does_not_stop_a_restore() {
+fn a_damaged_index_in_a_backup_is_left_out_only_on_request() {
     let mut place = Place::new(1);
     let port = place.serve_rest();
     let mut broker = place.start();
@@ -229,6 +229,12 @@ fn a_damaged_index_in_a_backup_does_not_stop_a_restore() {
     let (_, report) = place.fails(&["backup", "verify", "1"]);
     assert!(report.contains(".index"), "{report}");
     place.lose_data();
+    let (code, told) = place.fails(&["restore", "--backupId=1"]);
+    assert!(
+        code == 21 && told.contains("discardMissingHistory"),
+        "{told}"
+    );
+    place.set("ZEEBE_BROKER_INDEX_DISCARDMISSINGHISTORY", "true");
     let told = place.skep(&["restore", "--backupId=1"]);
     assert!(
         told.contains("the index in the backup cannot be restored"),

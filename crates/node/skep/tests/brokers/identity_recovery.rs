@@ -173,6 +173,43 @@ fn in_place_restore_keeps_the_current_identity() {
 }
 
 #[test]
+fn offline_restore_keeps_the_newest_identity_in_the_store() {
+    let mut place = Place::new(1);
+    place.use_backup_defaults();
+    secure(&mut place);
+    let broker = place.start();
+    let (root, ann) = (User(&place, "root", "first"), User(&place, "ann", "old"));
+    root.signs_in();
+    root.does(&[
+        "identity user create ann < old",
+        "identity role assign admin --user ann",
+        "backup take 1 --wait",
+        "identity user delete ann",
+        "identity user create bob < new",
+    ]);
+    assert_eq!(broker.stop(), Some(0));
+
+    // The second restore finds the identity that the first has kept.
+    for _ in 0..2 {
+        place.lose_data();
+        let told = place.skep(&["restore", "offline", "--backupId=1"]);
+        assert!(
+            told.contains("the newest ones in the backup store"),
+            "{told}"
+        );
+        let broker = place.start();
+        User(&place, "bob", "new").signs_in();
+        ann.gets(REFUSED, "identity whoami", "");
+        assert_eq!(broker.stop(), Some(0));
+    }
+
+    place.lose_data();
+    place.skep(&["restore", "offline", "--backupId=1", "--restore-identity"]);
+    let _broker = place.start();
+    assert!(ann.signs_in().contains("admin"));
+}
+
+#[test]
 fn identity_cannot_change_while_brokers_switch() {
     let mut cluster = Cluster::new(2, 1, 1);
     cluster.places.iter_mut().for_each(secure);
@@ -526,7 +563,7 @@ fn identity_is_managed_and_a_lock_out_is_ended() {
     place.lose_data();
     assert!(
         place
-            .skep(&["restore", "--backupId=1"])
+            .skep(&["restore", "--backupId=1", "--restore-identity"])
             .contains("brings the users, passwords")
     );
     let _broker = place.start();

@@ -115,6 +115,8 @@ impl World {
         let config = crate::settings::parse(variables)?;
         erase(&config.data.directory)?;
         let request = RestoreRequest {
+            keeps_identity: false,
+            patience: std::time::Duration::ZERO,
             defers_history: false,
             layout: LayoutSource::InEffect,
             point: selection.point.into(),

@@ -217,6 +217,7 @@ impl World {
             return Ok(());
         };
         let options = CopyOptions {
+            verify_within: None,
             parallelism: 2,
             holder: format!("copy-{}", now_ms()),
             now_ms: now_ms(),

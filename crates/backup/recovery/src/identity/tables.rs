@@ -28,10 +28,10 @@ type Encoded = Vec<(String, String)>;
 /// They contain password hashes, hence no `Debug`.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(into = "Encoded", try_from = "Encoded")]
-pub(super) struct Tables(BTreeMap<Vec<u8>, Bytes>);
+pub(crate) struct Tables(BTreeMap<Vec<u8>, Bytes>);
 
 impl Tables {
-    pub(super) fn of_state(state: &dyn Read) -> Result<Tables, StateError> {
+    pub(crate) fn of_state(state: &dyn Read) -> Result<Tables, StateError> {
         let mut tables = Tables::default();
         state.scan(RANGE, &mut |key, value| {
             tables.put(key, value);
@@ -41,14 +41,15 @@ impl Tables {
     }
 
     /// Fetches only the chunks with these tables.
-    pub(super) async fn of_moment(
+    pub(crate) async fn of_moment(
         store: &BlobRef,
         moment: &Moment,
+        retry: RetryPolicy,
     ) -> Result<Tables, RestoreError> {
         let (first, mut tables) = (PartitionId(1), Tables::default());
         let missing = || RestoreError::Internal("the backup has no partition 1".to_owned());
         let manifest = moment.base.partition(first).ok_or_else(missing)?;
-        let look = Look::new(store.clone(), manifest.clone(), RetryPolicy::never());
+        let look = Look::new(store.clone(), manifest.clone(), retry);
         for number in look.place(RANGE.from)..=look.place(&[prefix::IDENTITY_DELTAS]) {
             let chunk = look.chunk(number).await?;
             let pairs = chunk.iter().flat_map(|pairs| pairs.from(RANGE.from));
@@ -61,11 +62,11 @@ impl Tables {
                 detail: error.to_string(),
             })
         };
-        read_journal(store, moment, first, &RetryPolicy::never(), &mut emit).await?;
+        read_journal(store, moment, first, &retry, &mut emit).await?;
         Ok(tables)
     }
 
-    pub(super) fn apply(&mut self, batch: &[u8]) -> Result<(), DecodeError> {
+    pub(crate) fn apply(&mut self, batch: &[u8]) -> Result<(), DecodeError> {
         let own = |key: &[u8]| (key >= RANGE.from && RANGE.ends_after(key)).then(|| key.to_vec());
         for write in LogEntry::changes(batch, own)?.writes {
             match write {
@@ -77,8 +78,12 @@ impl Tables {
         Ok(())
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// A copy with further entries. `salt` changes the digest, so that gateways notice them.
-    pub(super) fn with(&self, entries: &[Entry], salt: u64) -> Result<Tables, StateError> {
+    pub(crate) fn with(&self, entries: &[Entry], salt: u64) -> Result<Tables, StateError> {
         let (mut tables, mut head) = (self.clone(), identity::head(self)?);
         head.digest ^= salt;
         tables.put(RANGE.from, &head.encode_to_vec());

@@ -1,0 +1,90 @@
+//! Finds the newest users and rights in a backup store, for a restore without a running cluster.
+
+use skep_backup::history::{Goal, Planner, Tail, Timeline};
+use skep_backup::journal::RecentSegments;
+use skep_backup::{RestoreError, RestorePoint, RetryPolicy};
+use skep_blob::BlobRef;
+use skep_engine::tables::identity;
+use skep_protocol::CutId;
+
+use super::tables::Tables;
+
+/// The newest identity of a cluster.
+pub(crate) enum Newest {
+    /// The restored data has it.
+    Restored,
+    /// It has to replace that of the restored data.
+    Snapshot {
+        snapshot: Vec<u8>,
+        /// Why later changes may be missing.
+        gap: Option<String>,
+    },
+    /// The store has recorded no timeline for the restore point.
+    Unknown,
+}
+
+/// Reads the end of the last timeline that has the same root as `log`: an empty start makes another
+/// cluster, whose users must not replace these. `last` is the restore point if it is the newest.
+pub(crate) async fn newest(
+    store: &BlobRef,
+    planner: &mut Planner<'_>,
+    log: Option<&str>,
+    last: Option<RestorePoint>,
+) -> Result<Newest, RestoreError> {
+    let history = planner.recorded().history.clone();
+    let Some(own) = log.and_then(|log| history.first_of(log)) else {
+        return Ok(Newest::Unknown);
+    };
+    let root = history.ancestry(own).last();
+    let related = history.all().iter().rev();
+    for timeline in related.filter(|one| history.ancestry(one).last() == root) {
+        let first = history.first_of(&timeline.log).unwrap_or(timeline);
+        if let Some(found) = at_end(store, planner, (first, timeline), last).await? {
+            return Ok(found);
+        }
+    }
+    Ok(Newest::Unknown)
+}
+
+/// `None` if the timeline has no identity of its own yet. `first` is the one that began its log.
+async fn at_end(
+    store: &BlobRef,
+    planner: &mut Planner<'_>,
+    (first, timeline): (&Timeline, &Timeline),
+    last: Option<RestorePoint>,
+) -> Result<Option<Newest>, RestoreError> {
+    let goal = Goal::Before(timeline.clone(), u64::MAX);
+    let Some(end) = planner.rebase(&goal, &RecentSegments::default()).await? else {
+        return Ok(None);
+    };
+    // Partition 1 may have archived changes after the last restore point.
+    let read_tail = async |tables: &mut Tables| match Tail::at(&end.cursor, first) {
+        Some(mut tail) => tail.read(&**store, &mut |batch| tables.apply(batch)).await,
+        None => Ok(None),
+    };
+    let point = RestorePoint {
+        backup: end.moment.base.cluster.backup_id,
+        cut: end.moment.cut.unwrap_or(CutId::NONE),
+    };
+    if last == Some(point) {
+        let mut changes = Tables::default();
+        if read_tail(&mut changes).await?.is_none() && changes.is_empty() {
+            return Ok(Some(Newest::Restored));
+        }
+    }
+    let mut tables = Tables::of_moment(store, &end.moment, RetryPolicy::default()).await?;
+    let gap = read_tail(&mut tables).await?;
+    let internal = |error: skep_state::StateError| RestoreError::Internal(error.to_string());
+    let head = identity::head(&tables).map_err(internal)?;
+    let kept = timeline.kept_identity.as_ref();
+    if head.is_replacing || kept.is_some_and(|id| *id != head.restore_id) {
+        return Ok(None);
+    }
+    Ok(Some(match head.version {
+        0 => Newest::Restored,
+        _ => Newest::Snapshot {
+            snapshot: identity::load(&tables).map_err(internal)?.encode(),
+            gap,
+        },
+    }))
+}
