@@ -1,6 +1,6 @@
 """Prints the fields of each response of the REST API, as the installed Python SDK has them.
 
-The output is crates/api/gateway/src/rest/standard_fields.txt. An empty object stands for any value.
+The output is crates/api/rest/src/standard_fields.txt. An empty object stands for any value.
 """
 
 import inspect

@@ -15,7 +15,6 @@ use tonic::Code;
 use crate::job_streams::StreamListing;
 use crate::limits::RATE_LIMITED_TENANTS_MAX;
 use crate::pollers::Pollers;
-use crate::rest::routes::Route;
 use crate::rpc::CALLS;
 use crate::skipped_workers::SkippedWorkers;
 
@@ -58,7 +57,7 @@ const STATUSES: [u16; 20] = [
 pub struct CallStats {
     calls: [[Histogram; CODES.len()]; METHODS],
     /// By route in the table, and one more for unknown paths. Most combinations never occur.
-    requests: OnceLock<(&'static [Route], Vec<RouteCounts>)>,
+    requests: OnceLock<(Vec<RouteName>, Vec<RouteCounts>)>,
     rate_limited: Mutex<BTreeMap<Tenant, u64>>,
     pub skipped: SkippedWorkers,
     /// The workers that ask for jobs.
@@ -66,6 +65,9 @@ pub struct CallStats {
     /// The open job streams.
     pub streams: StreamListing,
 }
+
+/// The method and the path of a REST route.
+pub type RouteName = (&'static str, String);
 
 /// The requests to one route, by status.
 type RouteCounts = [OnceLock<Box<Histogram>>; STATUSES.len()];
@@ -138,17 +140,16 @@ impl CallStats {
     /// no such route.
     pub fn end_request(
         &self,
-        table: &'static [Route],
+        table: fn() -> Vec<RouteName>,
         route: Option<usize>,
         status: StatusCode,
         took: Duration,
     ) {
         let status = STATUSES.iter().position(|one| *one == status.as_u16());
-        let (_, requests) = self.requests.get_or_init(|| {
-            (
-                table,
-                (0..=table.len()).map(|_| Default::default()).collect(),
-            )
+        let (table, requests) = self.requests.get_or_init(|| {
+            let table = table();
+            let counts = (0..=table.len()).map(|_| Default::default()).collect();
+            (table, counts)
         });
         let of_route = &requests[route.unwrap_or(table.len())];
         let histogram = &of_route[status.unwrap_or(STATUSES.len() - 1)];
@@ -186,8 +187,8 @@ impl CallStats {
             for (histogram, status) in of_route.iter().zip(STATUSES) {
                 if let Some(histogram) = histogram.get() {
                     seen.push(RequestsSeen {
-                        method: route.map_or("UNKNOWN", |route| route.method_name()),
-                        path: route.map_or_else(|| "/**".to_owned(), |route| route.full_path()),
+                        method: route.map_or("UNKNOWN", |route| route.0),
+                        path: route.map_or_else(|| "/**".to_owned(), |route| route.1.clone()),
                         status,
                         took: histogram.seen(),
                     });
@@ -245,10 +246,8 @@ mod tests {
     #[test]
     fn requests_are_counted_by_route_and_status() {
         let stats = CallStats::default();
-        let table = &*crate::rest::routes::commands().leak();
-        let activation = table
-            .iter()
-            .position(|route| route.path == "/jobs/activation");
+        let table = || vec![("POST", "/v2/jobs/activation".to_owned())];
+        let activation = Some(0);
         stats.end_request(table, activation, StatusCode::OK, Duration::from_millis(3));
         stats.end_request(table, None, StatusCode::IM_A_TEAPOT, Duration::ZERO);
         let seen = stats.requests_seen();

@@ -1,4 +1,4 @@
-//! The gRPC and the REST interface for unmodified clients.
+//! The gRPC interface for unmodified clients, and the commands that it shares with `skep_rest`.
 //!
 //! Owns the validation of requests, the choice of a partition, retries and timeouts of commands,
 //! long polling for jobs, and the mapping of every outcome to a status. It reaches the brokers only
@@ -16,14 +16,10 @@
 //! **Absent on purpose**: engine, state, Raft, files but those of users and secrets, reading the configuration, the network to the
 //! brokers.
 
-// The macros of `rest::shape` name this crate in attributes, where `$crate` is not available.
-extern crate self as skep_gateway;
-
 pub mod access;
 mod call_stats;
 pub mod commands;
 pub mod config;
-mod console;
 mod coverage;
 pub mod documents;
 pub mod failure;
@@ -32,28 +28,26 @@ mod health;
 mod identity;
 mod identity_recovery;
 pub mod incoming;
-mod job_scopes;
+pub mod job_scopes;
 mod job_streams;
 pub mod limits;
 mod migrations;
 pub mod operations;
 pub mod outcome;
-mod pollers;
+pub mod pollers;
 pub mod proto;
 mod purge;
-pub mod rest;
 pub mod retry;
 mod routing;
 mod rpc;
 pub mod secrets;
 mod server;
-pub mod sign_in;
 mod skipped_workers;
 pub mod stored_documents;
-mod trace_context;
+pub mod trace_context;
 
 pub use access::{ProtectionGate, Rule, TenantLimits};
-pub use call_stats::{CallStats, CallsSeen, RequestsSeen};
+pub use call_stats::{CallStats, CallsSeen, RequestsSeen, RouteName};
 pub use commands::clock::ClockChange;
 pub use commands::global_listeners::configure as configure_global_listeners;
 pub use commands::growth::scale_up;
@@ -66,7 +60,6 @@ pub use migrations::{finish_document_import, import_documents};
 pub use operations::Operations;
 pub use pollers::Pollers;
 pub use purge::{LastPurge, Purges};
-pub use rest::{RestApi, rest_routes, serve_rest};
 pub use rpc::CALLS;
 pub use secrets::SecretStore;
 pub use server::serve;

@@ -65,7 +65,7 @@ impl Drop for OpenRequest {
 }
 
 /// A name as pollers have it.
-pub(crate) fn shortened(name: &str) -> String {
+pub fn shortened(name: &str) -> String {
     name.chars().take(POLLER_NAME_CHARS_MAX).collect()
 }
 

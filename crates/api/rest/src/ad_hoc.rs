@@ -17,9 +17,10 @@ requests! {
 }
 
 use skep_gateway::commands::ad_hoc;
-use skep_gateway::rest::asked::Asked;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Document, requests};
+
+use crate::asked::Asked;
+use crate::problem::Problem;
+use crate::shape::{Document, requests};
 
 /// Activates elements of an ad-hoc sub-process.
 pub async fn activate(asked: Asked, sent: AdHocActivation) -> Result<(), Problem> {

@@ -4,12 +4,13 @@
 use serde_json::{Value, json};
 use skep_gateway::failure::Failure;
 use skep_gateway::limits::AGENT_ITEM_ID_CHARACTERS_MAX;
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Document, Key, answers, requests};
 use skep_protocol::values::{AgentConfiguration, AgentHistory, AgentInstance, AgentUsage};
 use skep_protocol::{AgentInstanceIntent, Command, RecordValue};
 use skep_query::enums::AGENT_ROLE;
+
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::shape::{Document, Key, answers, requests};
 
 const STATUSES: &[&str] = &["IDLE", "THINKING", "TOOL_CALLING", "TOOL_DISCOVERY"];
 

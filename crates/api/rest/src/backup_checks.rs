@@ -5,13 +5,13 @@ use axum::http::StatusCode;
 use skep_admin::checks::{Check, Kind};
 use skep_admin::{ListBackupChecks, Operation, StartBackupCheck};
 use skep_dispatch::Leader;
-use skep_gateway::rest::admin::call_on;
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::answers;
 use skep_protocol::PartitionId;
 
+use crate::admin::call_on;
+use crate::asked::{Asked, Json};
 use crate::backups::{Accepted, id};
+use crate::problem::Problem;
+use crate::shape::answers;
 
 answers! {
     /// A verification or rehearsal of a backup.

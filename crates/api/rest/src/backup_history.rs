@@ -9,10 +9,11 @@ use skep_admin::{
     BackupId, Cause, GetBackupHistory, GetBackupSchedule, GetRecoveryStatus, Point, PreviewRestore,
     Relation, Selection,
 };
-use skep_gateway::rest::admin::call;
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::answers;
+
+use crate::admin::call;
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::shape::answers;
 
 answers! {
     /// What a restore would give if all brokers were lost now.

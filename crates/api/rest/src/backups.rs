@@ -7,11 +7,12 @@ use skep_admin::{
     Backup, BackupId, BackupPart, BackupState, Checkpoint, DeleteBackup, GetBackup, GetBackupState,
     ListAllBackups, ListBackups, ResetBackupState, TakeNextBackup,
 };
-use skep_gateway::rest::admin::call;
-use skep_gateway::rest::asked::{Answer, Asked, Json};
-use skep_gateway::rest::older::Older;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Key, Schemas, Shape, answers, requests};
+
+use crate::admin::call;
+use crate::asked::{Answer, Asked, Json};
+use crate::older::Older;
+use crate::problem::Problem;
+use crate::shape::{Key, Schemas, Shape, answers, requests};
 
 requests! {
     /// A backup to take.

@@ -11,16 +11,16 @@ use serde_json::Value as Json;
 use skep_dispatch::batch_items::{item_field, items_of, timer_owner};
 use skep_gateway::commands::Terms;
 use skep_gateway::limits::{TRIED_AT_ONCE_MAX, TRIED_ITEMS_MAX};
-use skep_gateway::rest::asked::{Answer, Asked, Json as Object};
-use skep_gateway::rest::dry_runs::{self, CommandPreview};
-use skep_gateway::rest::older::Older;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Key, Schemas, Shape, answers};
 use skep_protocol::values::{BatchOperationCreation, BatchOperationType};
 use skep_protocol::{BatchOperationCreationIntent, Command, Key as EntityKey, TimerUpdateIntent};
 use skep_query::{Condition, Count, Entity, Group, Relation, Test, Value};
 
+use crate::asked::{Answer, Asked, Json as Object};
 use crate::batches::CreatedBatch;
+use crate::dry_runs::{self, CommandPreview};
+use crate::older::Older;
+use crate::problem::Problem;
+use crate::shape::{Key, Schemas, Shape, answers};
 
 answers! {
     /// What a batch operation would do.

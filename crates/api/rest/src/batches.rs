@@ -7,18 +7,19 @@ mod scope;
 use serde_json::{Value, json};
 use skep_dispatch::dependents::{Portions, Unknown, dependents};
 use skep_gateway::commands::{Terms, batches};
-use skep_gateway::rest::asked::Asked;
-use skep_gateway::rest::dry_runs::{DRY_RUN, is_wanted};
-use skep_gateway::rest::instances::{Mapping, Reference};
-use skep_gateway::rest::jobs::{JobChanges, changed};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::search::{counted, other_answer};
-use skep_gateway::rest::shape::{Document, Key, answers, requests};
 use skep_protocol::values::{
     BatchOperationCreation, BatchOperationType, Dependents, HistoryDeletion, MappingInstruction,
 };
 use skep_protocol::{BatchOperationLifecycleManagementIntent, PartitionId, Tenant};
 use skep_query::{Condition, Entity, Search, SearchRequest};
+
+use crate::asked::Asked;
+use crate::dry_runs::{DRY_RUN, is_wanted};
+use crate::instances::{Mapping, Reference};
+use crate::jobs::{JobChanges, changed};
+use crate::problem::Problem;
+use crate::search::{counted, other_answer};
+use crate::shape::{Document, Key, answers, requests};
 
 pub use self::body::Filtered;
 use self::body::StrayTenant;

@@ -13,15 +13,15 @@ use skep_admin::{
 };
 use skep_dispatch::{BrokerInfo, PartitionInfo, Role};
 use skep_gateway::limits::BROKER_REPORT_TIMEOUT;
-use skep_gateway::rest::admin::call;
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{answers, requests};
 use skep_protocol::NodeId;
 use skep_query::shown_instant;
 use tokio::time::timeout;
 
+use crate::admin::call;
+use crate::asked::{Asked, Json};
 use crate::cluster::{Partition, partition};
+use crate::problem::Problem;
+use crate::shape::{answers, requests};
 
 requests! {
     /// Gaps that are no longer to be reported as a problem.

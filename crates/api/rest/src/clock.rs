@@ -7,12 +7,13 @@ use skep_admin::{GetClock, RequestError};
 use skep_dispatch::Brokers;
 use skep_gateway::commands::clock::{self, ClockChange};
 use skep_gateway::operations::request_error;
-use skep_gateway::rest::admin::call;
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{answers, requests};
 use skep_query::shown_instant;
 use tokio::time::Instant;
+
+use crate::admin::call;
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::shape::{answers, requests};
 
 requests! {
     /// Where the clock stands from now on.

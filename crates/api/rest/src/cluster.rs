@@ -4,10 +4,11 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use serde_json::Value;
 use skep_dispatch::{GATEWAY_VERSION, Health, Role};
-use skep_gateway::rest::asked::{Answer, Asked, Json};
-use skep_gateway::rest::older::Older;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Schemas, answers};
+
+use crate::asked::{Answer, Asked, Json};
+use crate::older::Older;
+use crate::problem::Problem;
+use crate::shape::{Schemas, answers};
 
 answers! {
     /// The cluster, as this gateway knows it.

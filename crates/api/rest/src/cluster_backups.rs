@@ -1,10 +1,9 @@
 //! Runtime backups below `/cluster/v2`: those of `/v2`, as the backups of one physical tenant.
 
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::answers;
-
+use crate::asked::{Asked, Json};
 use crate::backups::{self, Accepted, BackupsState, PartitionBackup, RuntimeBackup, TakeBackup};
+use crate::problem::Problem;
+use crate::shape::answers;
 use crate::whole_cluster::PHYSICAL_TENANT;
 
 /// The query parameter that selects a physical tenant.

@@ -4,11 +4,12 @@
 use skep_admin::GetClusterState;
 use skep_admin::layout::Layout;
 use skep_admin::scaling::{self, Change, FinishedChange, Operation, Progress};
-use skep_gateway::rest::admin::call;
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::answers;
 use skep_query::shown_instant;
+
+use crate::admin::call;
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::shape::answers;
 
 answers! {
     /// The layout of the cluster and its changes, as one broker knows them.

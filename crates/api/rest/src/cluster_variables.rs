@@ -6,14 +6,15 @@ use skep_gateway::commands::cluster_variables;
 use skep_gateway::limits::{
     METADATA_ENTRIES_MAX, METADATA_KEY_CHARS_MAX, METADATA_VALUE_CHARS_MAX,
 };
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Document, answers, requests};
 use skep_protocol::ClusterVariableIntent as Intent;
 use skep_protocol::access::{Permission, ResourceType};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{ClusterVariable, ClusterVariableKind};
 use skep_query::{Condition, Entity};
+
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::shape::{Document, answers, requests};
 
 requests! {
     /// A cluster variable to create.

@@ -1,10 +1,11 @@
 //! The evaluation of conditional start events.
 
 use skep_gateway::commands::conditionals;
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Document, Key, answers, requests};
 use skep_protocol::values::ConditionalEvaluation;
+
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::shape::{Document, Key, answers, requests};
 
 requests! {
     /// Variables for the conditions of start events.

@@ -1,10 +1,11 @@
 //! Evaluation of FEEL expressions, for connectors and for people who try them out.
 
 use skep_gateway::commands;
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Document, Key, answers, requests};
 use skep_protocol::values;
+
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::shape::{Document, Key, answers, requests};
 
 requests! {
     /// What to evaluate.

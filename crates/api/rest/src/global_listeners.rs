@@ -1,11 +1,12 @@
 //! Requests about listeners of all user tasks.
 
 use skep_gateway::commands::global_listeners::change;
-use skep_gateway::rest::asked::{Asked, Created, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{answers, requests};
 use skep_protocol::GlobalListenerIntent;
 use skep_protocol::values::{GlobalListener, GlobalListenerSource};
+
+use crate::asked::{Asked, Created, Json};
+use crate::problem::Problem;
+use crate::shape::{answers, requests};
 
 /// Attempts of a listener's jobs.
 const RETRIES_DEFAULT: i32 = 3;

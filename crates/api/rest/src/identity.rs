@@ -12,9 +12,6 @@ use std::sync::Arc;
 
 use axum::http::Method;
 use skep_gateway::access::Rule;
-use skep_gateway::rest::asked::Asked;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::routes::Route;
 use skep_identity::{Directory, Kind};
 use skep_protocol::IdentityIntent;
 use skep_protocol::access::Permission::{Create, Delete, Read, Update};
@@ -24,8 +21,10 @@ use self::bodies::{
     AuthorizationRequest, Body, GroupRequest, MappingRuleRequest, RoleRequest, TenantRequest,
     UserRequest,
 };
-
+use crate::asked::Asked;
 use crate::identity::schemas::IdentitySearch;
+use crate::problem::Problem;
+use crate::route::Route;
 
 /// The path of a kind's collection, and the field that has its id.
 const fn names(kind: Kind) -> (&'static str, &'static str) {

@@ -2,11 +2,12 @@
 //! on a wait state type that they do not know.
 
 use skep_gateway::commands::dry_runs;
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Key, answers};
 use skep_protocol::preview::{self, IncomingFlow};
 use skep_protocol::{Command, ProcessInstanceIntent, values};
+
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::shape::{Key, answers};
 
 answers! {
     /// The joining gateways at which tokens of a process instance wait.

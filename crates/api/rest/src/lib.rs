@@ -1,11 +1,14 @@
-//! The REST API as a whole: its table of routes, its description, the MCP tools, and the handlers
-//! for deployments and operators.
+//! The REST API: its server, its table of routes with their handlers, its description, the MCP
+//! tools, and the console's sign-in. It shares its commands with gRPC, through `skep_gateway`.
 //!
-//! **Absent on purpose**: the server, searches, and the commands of applications and workers. They
-//! are in `skep_gateway::rest`, because the quick build does not optimise this crate.
+//! `/v2` has the API, and `/v1` the paths of Zeebe 8.5. A refused request is answered with a problem
+//! document, whose `detail` is the text that a gRPC client gets for the same reason.
 
+mod activation;
 mod ad_hoc;
+mod admin;
 mod agents;
+mod asked;
 mod backup_checks;
 mod backup_history;
 mod backups;
@@ -18,14 +21,27 @@ mod cluster_backups;
 mod cluster_state;
 mod cluster_variables;
 mod conditionals;
+mod console;
+mod decisions;
+mod documents;
+mod dry_runs;
+mod elements;
 mod expressions;
 mod global_listeners;
 mod identity;
+mod incomplete;
+mod instances;
+mod jobs;
 mod joins;
+mod live;
 mod mcp;
+mod messages;
 mod modification;
+mod multipart;
+mod older;
 mod openapi;
 mod permission_check;
+mod problem;
 mod rebalance;
 mod recovery;
 mod resources;
@@ -34,27 +50,30 @@ mod restoration_client;
 mod restoration_inputs;
 mod restoration_jobs;
 mod retry_backoffs;
+mod route;
 mod routes;
+mod search;
 mod secrets;
+mod server;
+mod shape;
+mod sign_in;
 mod skipped_workers;
+mod standard_fields;
 mod standby;
 mod strict;
 mod timers;
+mod unsent;
 mod usage;
+mod user_tasks;
 mod verdict;
 mod whole_cluster;
 
-use skep_gateway::RestApi;
+use asked::{kind as media_type, read as read_body};
+use problem::Problem;
+use server::{Answered, Served, admit, leave_inactive_site, refused, serve_route};
 
 pub use clock::change_clock;
 pub use permission_check::PermissionCheck;
 pub use restoration_client::RestorationClient;
 pub use routes::rest_rules;
-
-/// The API, for the gateway to serve.
-pub fn api() -> RestApi {
-    RestApi {
-        routes: routes::table(),
-        other_paths: mcp::routes,
-    }
-}
+pub use server::{rest_routes, serve_rest};

@@ -26,14 +26,14 @@ use serde_json::{Value, json};
 use skep_dispatch::GATEWAY_VERSION;
 use skep_gateway::access::Rule;
 use skep_gateway::config::GatewayConfig;
-use skep_gateway::rest::asked::{self, Content, JsonText};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::{Served, admit, leave_inactive_site};
 use tokio::time::Instant;
 
 use self::api::Api;
 use self::arguments::shown;
 use self::message::{Call, Message, RpcError};
+use crate::asked::{self, Content, JsonText};
+use crate::problem::Problem;
+use crate::{Served, admit, leave_inactive_site};
 
 /// The supported revisions of the protocol, the latest first.
 const REVISIONS: [&str; 3] = ["2025-11-25", "2025-06-18", "2025-03-26"];
@@ -91,7 +91,7 @@ async fn serve(served: Served, server: Server, request: Request) -> Response {
         let body = asked::read_request(&head.headers, body, config, until, &mut memory).await?;
         let JsonText(body) = JsonText::read(&head.headers, body)?;
         let response = answer(&served, server, &head, &body).await;
-        skep_gateway::rest::unsent::count(&config.capacity.memory, response, false).await
+        crate::unsent::count(&config.capacity.memory, response, false).await
     };
     let mut response = answered
         .await
@@ -102,7 +102,7 @@ async fn serve(served: Served, server: Server, request: Request) -> Response {
     if !response.status().is_success() {
         let calls = &config.calls;
         calls.end_request(
-            crate::routes::table(),
+            crate::routes::names,
             None,
             response.status(),
             begun.elapsed(),

@@ -1,14 +1,15 @@
 //! The modification of process instances.
 
 use skep_gateway::commands::instances;
-use skep_gateway::rest::asked::Asked;
-use skep_gateway::rest::dry_runs::{Done, execute};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Document, Key, requests};
 use skep_protocol::values::{
     ActivateInstruction, MoveInstruction, ProcessInstanceModification, TerminateInstruction,
     VariableInstruction,
 };
+
+use crate::asked::Asked;
+use crate::dry_runs::{Done, execute};
+use crate::problem::Problem;
+use crate::shape::{Document, Key, requests};
 
 requests! {
     /// Elements to activate and to terminate, together.

@@ -5,12 +5,12 @@ use std::sync::LazyLock;
 use serde_json::{Map, Value, json};
 use skep_dispatch::GATEWAY_VERSION;
 use skep_gateway::access::Rule;
-use skep_gateway::rest::asked::Asked;
-use skep_gateway::rest::problem::{Problem, ProblemDocument};
-use skep_gateway::rest::routes::Route;
-use skep_gateway::rest::shape::{Schemas, Shape};
 
+use crate::asked::Asked;
+use crate::problem::{Problem, ProblemDocument};
+use crate::route::Route;
 use crate::routes::table;
+use crate::shape::{Schemas, Shape};
 
 /// Answers the description.
 pub async fn describe(_: Asked, (): ()) -> Result<String, Problem> {

@@ -6,8 +6,9 @@ use http::HeaderMap;
 use skep_gateway::access::{Admission, Rule};
 use skep_gateway::config::GatewayConfig;
 use skep_gateway::incoming::Client;
-use skep_gateway::rest::problem::Problem;
 use skep_protocol::access::{IdSet, Permission, ResourceType};
+
+use crate::problem::Problem;
 
 /// Checks requests that another server has received.
 pub struct PermissionCheck(Arc<Admission>);

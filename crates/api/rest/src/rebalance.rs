@@ -6,15 +6,15 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use skep_admin::{GetCluster, Rebalance};
 use skep_dispatch::Leader;
-use skep_gateway::rest::admin::call;
-use skep_gateway::rest::asked::{Asked, Json, JsonText};
-use skep_gateway::rest::dry_runs::{DRY_RUN, is_wanted};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::answers;
 use skep_protocol::PartitionId;
 use skep_query::shown_instant;
 
+use crate::admin::call;
+use crate::asked::{Asked, Json, JsonText};
 use crate::backups::Accepted;
+use crate::dry_runs::{DRY_RUN, is_wanted};
+use crate::problem::Problem;
+use crate::shape::answers;
 use crate::whole_cluster::PHYSICAL_TENANT;
 
 const BALANCED: &str = "BALANCED";

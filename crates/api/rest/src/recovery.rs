@@ -3,10 +3,11 @@
 
 use axum::http::Method;
 use skep_gateway::access::Rule;
-use skep_gateway::rest::asked::Asked;
-use skep_gateway::rest::dry_runs::DRY_RUN;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::routes::Route;
+
+use crate::asked::Asked;
+use crate::dry_runs::DRY_RUN;
+use crate::problem::Problem;
+use crate::route::Route;
 
 async fn refuse(_: Asked, (): ()) -> Result<(), Problem> {
     Err(Problem::forbidden(

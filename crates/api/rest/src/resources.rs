@@ -5,15 +5,15 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 use skep_gateway::commands::resources;
-use skep_gateway::rest::asked::{Answer, Asked, Content, Json};
-use skep_gateway::rest::multipart;
-use skep_gateway::rest::older::Older;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Key, Schemas, answers, requests};
 use skep_protocol::Tenant;
 use skep_protocol::values::{self, DeploymentResource};
 
+use crate::asked::{Answer, Asked, Content, Json};
 use crate::batches::CreatedBatch;
+use crate::multipart;
+use crate::older::Older;
+use crate::problem::Problem;
+use crate::shape::{Key, Schemas, answers, requests};
 
 /// Files to deploy together.
 pub struct Files {

@@ -6,16 +6,16 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::Value;
 use skep_gateway::commands::restoration;
-use skep_gateway::rest::asked::{Answer, Asked, Json};
-use skep_gateway::rest::dry_runs::{CommandPreview, DRY_RUN, is_wanted, preview};
-use skep_gateway::rest::older::Older;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Key, Schemas, Shape, answers, requests};
 use skep_protocol::Tenant;
 use skep_protocol::access::{IdSet, Permission};
 
+use crate::asked::{Answer, Asked, Json};
+use crate::dry_runs::{CommandPreview, DRY_RUN, is_wanted, preview};
+use crate::older::Older;
+use crate::problem::Problem;
 use crate::restoration_client::check_version;
 use crate::restoration_inputs::{INPUT_VERSION, Input};
+use crate::shape::{Key, Schemas, Shape, answers, requests};
 
 requests! {
     /// An ended instance, as it was at a moment of the past.

@@ -10,15 +10,15 @@ use skep_gateway::access::Caller;
 use skep_gateway::commands::{Gateway, Terms, dry_runs, restoration};
 use skep_gateway::config::GatewayConfig;
 use skep_gateway::limits::SAME_PARTITION_PAUSE;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::search::Indexes;
 use skep_gateway::stored_documents::Documents;
 use skep_protocol::access::{Grants, IdSet, Permission, ResourceType, Rights};
 use skep_protocol::{Actor, ActorKind, Key, OperationReference, Tenant};
 use skep_query::{Entity, SearchRequest};
 use tokio::time::{Instant, sleep};
 
+use crate::problem::Problem;
 use crate::restoration_inputs::{INPUT_VERSION, Input};
+use crate::search::Indexes;
 
 /// Access to the cluster on behalf of a client. An error is a status with its reason.
 pub struct RestorationClient {

@@ -5,13 +5,14 @@
 //! caller lacks.
 
 use skep_gateway::commands::{Gateway, Terms, check_name, dry_runs, messages};
-use skep_gateway::rest::problem::Problem;
 use skep_gateway::retry;
 use skep_gateway::stored_documents::Documents;
 use skep_protocol::access::ResourceType;
 use skep_protocol::values::{Message, StoredDocument};
 use skep_protocol::wire::Reader;
 use skep_protocol::{Command, DocumentIntent, Intent, Key, MessageIntent, RecordValue, Tenant};
+
+use crate::problem::Problem;
 
 /// The version of content that is an [`Input`].
 pub const INPUT_VERSION: u32 = 3;

@@ -4,14 +4,14 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use skep_admin::instances::{Mode, Restoration, Selection};
 use skep_admin::{GetInstanceRestoration, StartInstanceRestoration};
-use skep_gateway::rest::admin::call_on;
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Key, Schemas, Shape};
 use skep_protocol::NodeId;
 use skep_protocol::access::{IdSet, Permission, ResourceType};
 
+use crate::admin::call_on;
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
 use crate::restoration_client::requester;
+use crate::shape::{Key, Schemas, Shape};
 
 /// A job with its state.
 #[derive(Serialize)]

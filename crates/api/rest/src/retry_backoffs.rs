@@ -3,15 +3,15 @@
 use axum::http::Method;
 use skep_gateway::access::Rule;
 use skep_gateway::commands::check_name;
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::routes::Route;
-use skep_gateway::rest::shape::{answers, requests};
 use skep_protocol::access::{Permission, ResourceType};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::RetryBackoff;
 use skep_protocol::{Command, Key, RetryBackoffIntent};
 
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::route::Route;
+use crate::shape::{answers, requests};
 use crate::strict::Strict;
 
 const PATH: &str = "/job-types/{jobType}/retry-backoff";

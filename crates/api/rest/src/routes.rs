@@ -4,19 +4,19 @@
 use std::sync::LazyLock;
 
 use axum::http::Method;
-use skep_gateway::Rule;
-use skep_gateway::rest::dry_runs::DRY_RUN;
-use skep_gateway::rest::routes::{Route, commands};
-use skep_gateway::rest::search;
+use skep_gateway::{RouteName, Rule};
 use skep_protocol::access::{Permission as P, ResourceType as R};
 
 use crate::cluster_backups::TENANT;
+use crate::dry_runs::DRY_RUN;
+use crate::route::Route;
+use crate::search;
 use crate::{
-    ad_hoc, agents, backup_checks, backup_history, backups, batches, brokers, clock, cluster,
-    cluster_backups, cluster_state, cluster_variables, conditionals, expressions, global_listeners,
-    identity, joins, modification, openapi, rebalance, recovery, resources, restoration,
-    restoration_jobs, retry_backoffs, secrets, skipped_workers, standby, timers, usage,
-    whole_cluster,
+    activation, ad_hoc, agents, backup_checks, backup_history, backups, batches, brokers, clock,
+    cluster, cluster_backups, cluster_state, cluster_variables, conditionals, decisions, documents,
+    elements, expressions, global_listeners, identity, instances, jobs, joins, live, messages,
+    modification, openapi, rebalance, recovery, resources, restoration, restoration_jobs,
+    retry_backoffs, secrets, skipped_workers, standby, timers, usage, user_tasks, whole_cluster,
 };
 
 /// All routes.
@@ -35,9 +35,59 @@ pub fn table() -> &'static [Route] {
     &TABLE
 }
 
+/// The labels of each route in metrics.
+pub fn names() -> Vec<RouteName> {
+    let name = |route: &'static Route| (route.method_name(), route.full_path());
+    table().iter().map(name).collect()
+}
+
 /// Method and path of each route, with its rule.
 pub fn rest_rules() -> impl Iterator<Item = (String, Rule)> {
     table().iter().map(|route| (route.name(), route.rule))
+}
+
+/// The routes that applications and workers call for each instance.
+#[rustfmt::skip]
+// A list of routes, which may be long.
+fn commands() -> Vec<Route> {
+    use Rule::*;
+    const UPDATE: Rule = Engine(R::ProcessDefinition, P::UpdateProcessInstance);
+    const DELETE: Method = Method::DELETE;
+    const GET: Method = Method::GET;
+    const PATCH: Method = Method::PATCH;
+    const POST: Method = Method::POST;
+    const PUT: Method = Method::PUT;
+    vec![
+        Route::new(POST, "/process-instances", Engine(R::ProcessDefinition, P::CreateProcessInstance), "Start a process instance", instances::create),
+        Route::new(POST, "/process-instances/{processInstanceKey}/cancellation", Engine(R::ProcessDefinition, P::CancelProcessInstance), "Cancel a process instance", instances::cancel).queried(&[DRY_RUN]),
+        Route::new(POST, "/process-instances/{processInstanceKey}/suspension", Engine(R::ProcessDefinition, P::SuspendProcessInstance), "Suspend a process instance", instances::suspend).queried(&[DRY_RUN]),
+        Route::new(POST, "/process-instances/{processInstanceKey}/resumption", Engine(R::ProcessDefinition, P::SuspendProcessInstance), "Let a suspended process instance go on", instances::resume).queried(&[DRY_RUN]),
+        Route::new(POST, "/process-instances/{processInstanceKey}/migration", UPDATE, "Move a process instance to another version", instances::migrate).queried(&[DRY_RUN]),
+        Route::new(POST, "/process-instances/{processInstanceKey}/business-id-assignment", UPDATE, "Give a business id to a process instance that has none", instances::assign_business_id),
+        Route::new(PUT, "/element-instances/{elementInstanceKey}/variables", UPDATE, "Set variables of an instance or an element", elements::set_variables).queried(&[DRY_RUN]),
+        Route::new(POST, "/element-instances/{elementInstanceKey}/variables", UPDATE, "The same as `PUT`", elements::set_variables).queried(&[DRY_RUN]),
+        Route::new(POST, "/incidents/{incidentKey}/resolution", UPDATE, "Resolve an incident", elements::resolve_incident).queried(&[DRY_RUN]),
+        Route::new(POST, "/jobs/activation", Filtered(R::ProcessDefinition, P::UpdateProcessInstance), "Get jobs for a worker; waits if there are none", activation::activate),
+        Route::new(POST, "/jobs/{jobKey}/completion", UPDATE, "Complete a job", jobs::complete),
+        Route::new(POST, "/jobs/{jobKey}/failure", UPDATE, "Fail a job", jobs::fail),
+        Route::new(POST, "/jobs/{jobKey}/error", UPDATE, "Throw an error of BPMN", jobs::throw_error),
+        Route::new(PATCH, "/jobs/{jobKey}", UPDATE, "Change the retries, the timeout or the priority of a job", jobs::update),
+        Route::new(POST, "/messages/publication", Engine(R::Message, P::Create), "Publish a message", messages::publish),
+        Route::new(POST, "/messages/correlation", UPDATE, "Give a message to one waiting instance", messages::correlate),
+        Route::new(POST, "/documents", All(R::Document, P::Create), "Store a document", documents::create).queried(&["documentId", "storeId", "tenantId"]),
+        Route::new(POST, "/documents/batch", All(R::Document, P::Create), "Store several documents", documents::create_all).queried(&["storeId", "tenantId"]),
+        Route::new(GET, "/documents/{documentId}", Path(R::Document, P::Read), "Read a document", documents::read).queried(&["contentHash", "storeId", "tenantId"]),
+        Route::new(DELETE, "/documents/{documentId}", Path(R::Document, P::Delete), "Delete a document", documents::delete).queried(&["contentHash", "storeId", "tenantId"]),
+        Route::new(POST, "/documents/{documentId}/links", Path(R::Document, P::Create), "Refused: the store has no links", documents::link).queried(&["storeId"]),
+        Route::new(POST, "/signals/broadcast", UPDATE, "Broadcast a signal", messages::broadcast),
+        Route::new(POST, "/decision-definitions/evaluation", Engine(R::DecisionDefinition, P::CreateDecisionInstance), "Evaluate a decision", decisions::evaluate).queried(&[DRY_RUN]),
+        Route::new(GET, "/changes", Authenticated, "Tells when something is new to find, as server-sent events", live::changes).queried(&["processInstanceKey"]),
+        Route::new(POST, "/user-tasks/{userTaskKey}/completion", Engine(R::ProcessDefinition, P::CompleteUserTask), "Complete a user task", user_tasks::complete).old(),
+        Route::new(POST, "/user-tasks/{userTaskKey}/assignment", Engine(R::ProcessDefinition, P::UpdateUserTask), "Assign a user task", user_tasks::assign).old(),
+        Route::new(DELETE, "/user-tasks/{userTaskKey}/assignee", Engine(R::ProcessDefinition, P::UpdateUserTask), "Take a user task from its assignee", user_tasks::unassign).old(),
+        Route::new(PATCH, "/user-tasks/{userTaskKey}", Engine(R::ProcessDefinition, P::UpdateUserTask), "Change a user task", user_tasks::update).old(),
+        Route::new(PATCH, "/user-tasks/{userTaskKey}/update", Engine(R::ProcessDefinition, P::UpdateUserTask), "The same as without `/update`", user_tasks::update_plainly),
+    ]
 }
 
 #[rustfmt::skip]

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 
 use axum::http::StatusCode;
 use skep_gateway::limits::SECRETS_RESOLVED_AT_ONCE_MAX;
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{answers, requests};
 use skep_gateway::secrets::NoSecret;
 use skep_protocol::Tenant;
 use skep_protocol::access::{Permission, ResourceType};
+
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::shape::{answers, requests};
 
 /// What a reference begins with.
 const REFERENCE: &str = "camunda.secrets.";

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::answers;
 use skep_protocol::access::{Permission, ResourceType};
+
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::shape::answers;
 
 answers! {
     /// The workers that were skipped at this gateway in the last five minutes.

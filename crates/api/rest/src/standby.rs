@@ -3,12 +3,13 @@
 use skep_admin::GetStandby;
 use skep_admin::standby::StandbyStatus;
 use skep_gateway::limits::{STANDBY_STATUS_AGE_MAX, STANDBY_STATUS_TIMEOUT};
-use skep_gateway::rest::admin::call;
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::answers;
 use skep_protocol::node_message::SiteRole;
 use tokio::time::{Instant, timeout};
+
+use crate::admin::call;
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::shape::answers;
 
 answers! {
     /// The role of this site.

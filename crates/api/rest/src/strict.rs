@@ -4,9 +4,10 @@
 use axum::body::Bytes;
 use axum::http::HeaderMap;
 use serde_json::{Map, Value};
-use skep_gateway::rest::asked::Content;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::Schemas;
+
+use crate::asked::Content;
+use crate::problem::Problem;
+use crate::shape::Schemas;
 
 /// A body that has only the properties of its type.
 pub struct Strict<T>(pub T);

@@ -3,20 +3,20 @@
 use axum::http::Method;
 use skep_dispatch::batch_items::timer_owner;
 use skep_gateway::access::Rule;
-use skep_gateway::rest::asked::Asked;
-use skep_gateway::rest::dry_runs::{self, DRY_RUN, Done};
-use skep_gateway::rest::instances::Reference;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::routes::Route;
-use skep_gateway::rest::search::Row;
-use skep_gateway::rest::shape::{Document, requests};
 use skep_protocol::access::{Permission, ResourceType};
 use skep_protocol::values::{BatchOperationCreation, BatchOperationType, TimerAction, TimerUpdate};
 use skep_protocol::{Command, Key, TimerUpdateIntent};
 use skep_query::{Entity, instant};
 
+use crate::asked::Asked;
 use crate::batch_dry_runs::Begun;
 use crate::batches::{self, Batch, Filtered};
+use crate::dry_runs::{self, DRY_RUN, Done};
+use crate::instances::Reference;
+use crate::problem::Problem;
+use crate::route::Route;
+use crate::search::Row;
+use crate::shape::{Document, requests};
 use crate::strict::Strict;
 
 requests! {

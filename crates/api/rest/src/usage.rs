@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::search::counted;
-use skep_gateway::rest::shape::{Document, answers};
 use skep_protocol::Tenant;
 use skep_query::{Entity, Group, SearchRequest};
+
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::search::counted;
+use crate::shape::{Document, answers};
 
 const TENANT: &str = "tenantId";
 

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use skep_admin::GetVerdict;
-use skep_gateway::rest::admin::call;
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::answers;
 use skep_protocol::access::{IdSet, Permission, ResourceType};
 use tokio::time::timeout;
+
+use crate::admin::call;
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::shape::answers;
 
 /// Every open console polls, and a recovery status costs requests to the backup store.
 const RECOVERY_AGE_MS_MAX: u64 = 30_000;

@@ -18,7 +18,6 @@ use skep_config::{
 use skep_dispatch::Brokers as _;
 use skep_gateway::{
     CallStats, Client, DirectoryFeed, GatewayConfig, LongPollingConfig, SecretStore, TenantLimits,
-    rest_routes,
 };
 use skep_management::{Api, Coverage, Endpoint, Exposure, Protection, RestPort};
 use skep_system::shutdown;
@@ -273,8 +272,7 @@ pub async fn serve_clients(
         .is_some_and(|rest| rest.with_management)
     {
         let until = shutdown::requested(stopped.clone());
-        management.serve_beside(rest_routes(
-            skep_rest::api(),
+        management.serve_beside(skep_rest::rest_routes(
             served_as.clone(),
             brokers.clone(),
             until,
@@ -428,7 +426,7 @@ async fn serve_rest(
     let stopped = shutdown::requested(stopped.clone());
     let brokers = Arc::clone(&monitor.router);
     servers.push(tokio::spawn(async move {
-        skep_gateway::serve_rest(listener, skep_rest::api(), gateway, brokers, stopped).await;
+        skep_rest::serve_rest(listener, gateway, brokers, stopped).await;
     }));
     Ok(Some(bound))
 }

@@ -9,10 +9,11 @@ use crate::support::{Fake, echo, key, start_with};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use skep_auth::{Authenticator, User};
+use skep_gateway::GatewayConfig;
 use skep_gateway::proto::gateway_client::GatewayClient;
 use skep_gateway::proto::{CancelProcessInstanceRequest, TopologyRequest};
-use skep_gateway::{GatewayConfig, serve_rest};
 use skep_protocol::{Actor, ActorKind};
+use skep_rest::serve_rest;
 use skep_tls::{Listener, Protocol};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -99,13 +100,7 @@ async fn requests_with_invalid_credentials_get_401_and_then_429() {
         Listener::new(listener, Protocol::Http1, None, 1000).unwrap(),
         std::future::pending(),
     );
-    tokio::spawn(serve_rest(
-        listener,
-        skep_rest::api(),
-        config(),
-        brokers,
-        never,
-    ));
+    tokio::spawn(serve_rest(listener, config(), brokers, never));
     let asked = async |path: &str, header: Option<String>| {
         let mut stream = TcpStream::connect(address).await.unwrap();
         let header = header.map_or(String::new(), |one| format!("authorization: {one}\r\n"));

@@ -4,10 +4,11 @@
 use axum::body::Bytes;
 use axum::http::HeaderMap;
 use serde_json::{Map, Value, json};
-use skep_gateway::rest::asked::Content;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::Schemas;
 use skep_query::{Entity, SearchRequest};
+
+use crate::asked::Content;
+use crate::problem::Problem;
+use crate::shape::Schemas;
 
 /// A request whose only restriction is its `filter`.
 pub struct Filtered<T>(pub T, pub StrayTenant);

@@ -2,11 +2,12 @@
 
 mod competing_timers;
 
-use skep_gateway::rest::asked::Asked;
-use skep_gateway::rest::problem::Problem;
 use skep_protocol::values::{BatchOperationCreation, TimerAction};
 use skep_query::json::HIDDEN_VALUE;
 use skep_query::{Condition, Entity, Pattern, Test};
+
+use crate::asked::Asked;
+use crate::problem::Problem;
 
 /// Checks a batch operation, or its dry run, before it starts.
 pub async fn check(

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use skep_gateway::rest::problem::Problem;
 use skep_protocol::Tenant;
 use skep_protocol::access::{Forbidden, IdSet, Rights};
 use skep_protocol::values::BatchOperationCreation;
 use skep_query::access::{among, read_permission, visible};
 use skep_query::{Condition, Entity, Relation, Test, Value};
+
+use crate::problem::Problem;
 
 /// Returns the filter restricted to what the creator may read, and notes in `creation` what the
 /// engine checks for each item.

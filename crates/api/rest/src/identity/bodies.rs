@@ -2,11 +2,12 @@
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use skep_gateway::rest::asked::Content;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Shape, answers, requests};
 use skep_identity::{Entry, Kind};
 use skep_protocol::access::{Permission, ResourceType, TaskProperty};
+
+use crate::asked::Content;
+use crate::problem::Problem;
+use crate::shape::{Shape, answers, requests};
 
 requests! {
     /// A user. A change keeps the fields that it leaves out.

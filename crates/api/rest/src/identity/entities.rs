@@ -2,14 +2,14 @@
 
 use skep_auth::{PASSWORD_BYTES_MAX, hash_password};
 use skep_gateway::failure::Failure;
-use skep_gateway::rest::asked::{Asked, Created, Json};
-use skep_gateway::rest::problem::Problem;
 use skep_identity::{Entry, Kind, validate};
 use skep_protocol::IdentityIntent::{self, Create, Delete, SetUp, Update};
 use skep_protocol::RejectionType;
 
 use super::bodies::{AuthorizationRequest, Body, User, UserRequest};
 use super::{check_enabled, directory, names};
+use crate::asked::{Asked, Created, Json};
+use crate::problem::Problem;
 
 pub async fn create<B: Body>(asked: Asked, body: B) -> Result<Created<B::Shown>, Problem> {
     let entry = write(&asked, Create, body.into_entry()?).await?;

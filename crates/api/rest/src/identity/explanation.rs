@@ -1,8 +1,5 @@
 //! Explains why a caller may, or may not, do something.
 
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Document, answers, requests};
 use skep_identity::{
     Checks, Directory, Explanation, Kind, Owner, Principal, Question, impossible_id, needs_wildcard,
 };
@@ -12,6 +9,9 @@ use skep_query::Entity;
 
 use super::bodies::{Authorization, AuthorizationRequest, Body, one_of};
 use super::searches::in_turn;
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::shape::{Document, answers, requests};
 
 requests! {
     /// A caller, and what it wants to do.

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use skep_gateway::rest::asked::{Asked, Json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::answers;
-use skep_gateway::sign_in::has_session;
+use crate::sign_in::has_session;
 use skep_identity::{Directory, Kind};
 use skep_protocol::ActorKind;
 use skep_protocol::access::{IdSet, Permission, ResourceType, Rights, TaskProperty};
 
 use super::bodies::{Body, Tenant, TenantRequest, UserRequest};
+use crate::asked::{Asked, Json};
+use crate::problem::Problem;
+use crate::shape::answers;
 
 answers! {
     /// Who the client is.

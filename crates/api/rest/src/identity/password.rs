@@ -1,19 +1,20 @@
 //! A user's change of its own password, which needs the current one and no permission.
 
+use crate::sign_in::{Renewed, has_session, session_cookies, with_cookies};
 use axum::response::Response;
 use serde_json::Value;
 use skep_auth::{Denied, Login, PASSWORD_BYTES_MAX, hash_password};
 use skep_gateway::failure::Failure;
 use skep_gateway::incoming::Client;
-use skep_gateway::rest::asked::{Answer, Asked};
-use skep_gateway::rest::older::Older;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::shape::{Schemas, requests};
-use skep_gateway::sign_in::{Renewed, has_session, session_cookies, with_cookies};
 use skep_identity::{Entry, Kind};
 use skep_protocol::IdentityIntent::ChangePassword;
 use skep_protocol::values::Identity;
 use tracing::info;
+
+use crate::asked::{Answer, Asked};
+use crate::older::Older;
+use crate::problem::Problem;
+use crate::shape::{Schemas, requests};
 
 requests! {
     /// A change of the caller's password.

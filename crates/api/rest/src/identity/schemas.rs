@@ -1,13 +1,13 @@
 //! The OpenAPI schemas of the searches in the directory.
 
 use serde_json::{Map, Value, json};
-use skep_gateway::rest::routes::Route;
-use skep_gateway::rest::search::describe::{page_of, request_of, text};
-use skep_gateway::rest::shape::{Schemas, Shape};
 use skep_identity::Kind;
 
 use super::bodies::{Authorization, Group, MappingRule, Role, Tenant, User};
 use super::searches::fields;
+use crate::route::Route;
+use crate::search::describe::{page_of, request_of, text};
+use crate::shape::{Schemas, Shape};
 
 const JSON: &str = "application/json";
 

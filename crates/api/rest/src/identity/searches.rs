@@ -1,8 +1,6 @@
 //! Searches in the directory. It is in memory, so they need no index.
 
 use serde_json::{Value, json};
-use skep_gateway::rest::asked::{Asked, JsonText};
-use skep_gateway::rest::problem::Problem;
 use skep_identity::{Entry, Kind};
 use skep_protocol::access::{Permission, ResourceType};
 use skep_query::ListRequest;
@@ -11,6 +9,8 @@ use tokio::task::spawn_blocking;
 
 use super::bodies::{one_of, row};
 use super::{directory, names, resource_type};
+use crate::asked::{Asked, JsonText};
+use crate::problem::Problem;
 
 /// The fields to filter and sort by, with the id first.
 pub const fn fields(kind: Kind) -> &'static [&'static str] {

@@ -7,13 +7,13 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use serde_json::Value;
 use skep_gateway::access::McpTool;
 use skep_gateway::incoming::Client;
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::routes::Route;
-use skep_gateway::rest::{Served, serve_route};
 
 use super::arguments::Members;
 use super::message::{Call, ToolError};
+use crate::problem::Problem;
+use crate::route::Route;
 use crate::routes::table;
+use crate::{Served, serve_route};
 
 /// Method and path of a route.
 #[derive(Debug, Clone)]

@@ -10,8 +10,9 @@ use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 use skep_gateway::limits::MCP_ECHO_CHARS_MAX;
-use skep_gateway::rest::problem::Problem;
 use thiserror::Error;
+
+use crate::problem::Problem;
 
 /// The members of a JSON object, each as JSON text.
 #[derive(Debug, Default)]

@@ -9,10 +9,10 @@ use axum::routing::get;
 use serde_json::json;
 use skep_auth::{AllowedHosts, is_cross_site};
 use skep_gateway::config::{GatewayConfig, McpConfig};
-use skep_gateway::rest::Served;
-use skep_gateway::rest::problem::Problem;
 
 use super::Server;
+use crate::Served;
+use crate::problem::Problem;
 
 const METADATA: &str = "/.well-known/oauth-protected-resource";
 

@@ -8,11 +8,11 @@ use serde_json::{Value, json};
 use skep_gateway::limits::{
     MCP_DESCRIPTION_CHARS_MAX, MCP_TOOL_NAME_CHARS_MAX, MCP_TOOLS_PER_PAGE,
 };
-use skep_gateway::rest::problem::Problem;
 
 use super::api::{Api, Endpoint, Input};
 use super::arguments::{Members, invalid};
 use super::message::{Output, ToolError};
+use crate::problem::Problem;
 
 const SEARCH: Endpoint = Endpoint(Method::POST, "/message-subscriptions/search");
 const CORRELATE: Endpoint = Endpoint(Method::POST, "/messages/correlation");

@@ -3,11 +3,12 @@
 //! They have no `$ref` and no `anyOf`, which several providers of models refuse.
 
 use serde_json::{Map, Value, json};
-use skep_gateway::rest::routes::Route;
-use skep_gateway::rest::search::describe;
-use skep_gateway::rest::shape::Schemas;
 use skep_query::enums::ELEMENT_INSTANCE_STATE;
 use skep_query::{Class, Entity, Kind};
+
+use crate::route::Route;
+use crate::search::describe;
+use crate::shape::Schemas;
 
 const JSON_TEXT: &str = r#"The value as JSON text: 42, true, or "a string" with its quotes."#;
 

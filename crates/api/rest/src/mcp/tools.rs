@@ -2,14 +2,14 @@
 
 use axum::http::{Method, StatusCode};
 use serde_json::{Map, Value, json};
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::search::describe;
 use skep_query::{Entity, Kind};
 
 use super::api::{Api, Endpoint, Input};
 use super::arguments::{Members, checked};
 use super::message::{Output, ToolError};
 use super::{Server, schemas};
+use crate::problem::Problem;
+use crate::search::describe;
 
 const GET_INCIDENT: Endpoint = Endpoint(Method::GET, "/incidents/{incidentKey}");
 const UPDATE_JOB: Endpoint = Endpoint(Method::PATCH, "/jobs/{jobKey}");

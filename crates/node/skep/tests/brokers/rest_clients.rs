@@ -142,7 +142,7 @@ fn strict_fields_are_those_of_the_python_client() {
     let output = python(&Place::without_store(1), programs, "api_fields.py")
         .output()
         .unwrap();
-    let listed = repository().join("crates/api/gateway/src/rest/standard_fields.txt");
+    let listed = repository().join("crates/api/rest/src/standard_fields.txt");
     assert_eq!(
         String::from_utf8(output.stdout).unwrap(),
         std::fs::read_to_string(listed).unwrap()

@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use serde_json::Value as Json;
 use skep_dispatch::{Brokers, Queries};
-use skep_gateway::{GatewayConfig, serve_rest};
+use skep_gateway::GatewayConfig;
 use skep_query::Value;
+use skep_rest::serve_rest;
 use skep_tls::{Listener, Protocol};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -19,7 +20,6 @@ impl Rest {
         let address = listener.local_addr().unwrap().to_string();
         tokio::spawn(serve_rest(
             Listener::new(listener, Protocol::Http1, None, 1000).unwrap(),
-            skep_rest::api(),
             GatewayConfig::default(),
             brokers,
             std::future::pending(),

@@ -8,10 +8,11 @@ use futures::future::BoxFuture;
 use skep_dispatch::{BrokerError, Brokers, JobsAvailable, Queries, QueryError, Topology};
 use skep_engine::tables::prefix;
 use skep_engine::{Context, Engine, EngineConfig, Input, Outcome, Rules, TimeZone};
-use skep_gateway::{GatewayConfig, serve_rest};
+use skep_gateway::GatewayConfig;
 use skep_protocol::preview::Preview;
 use skep_protocol::{Command, FeatureLevel, PartitionId, Position, Record, Rejection, RequestId};
 use skep_query::Question;
+use skep_rest::serve_rest;
 use skep_state::{KeyRange, MemoryStore, Overlay, Read, Transaction, Visit};
 use skep_tls::{Listener, Protocol};
 use tokio::net::TcpListener;
@@ -141,7 +142,6 @@ impl Cluster {
         let listener = Listener::new(listener, Protocol::Http1, None, 1000).unwrap();
         tokio::spawn(serve_rest(
             listener,
-            skep_rest::api(),
             config,
             Arc::new(self.clone()),
             std::future::pending(),

@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
-use skep_gateway::{GatewayConfig, serve_rest};
+use skep_gateway::GatewayConfig;
 use skep_protocol::{Command, PartitionId};
+use skep_rest::serve_rest;
 use skep_tls::{Listener, Protocol};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -45,7 +46,6 @@ impl Rest {
         let never = std::future::pending();
         tokio::spawn(serve_rest(
             Listener::new(listener, Protocol::Http1, None, 1000).unwrap(),
-            skep_rest::api(),
             config,
             brokers.clone(),
             never,

@@ -1,9 +1,10 @@
 //! A batch runs in the order of keys, not of due dates. If it fired several timer events of an
 //! instance, a later one could cancel an earlier one, and the instance would take a wrong path.
 
-use skep_gateway::rest::problem::Problem;
-use skep_gateway::rest::search::{Indexes, counted};
 use skep_query::{Condition, Entity, Relation, Test, Value};
+
+use crate::problem::Problem;
+use crate::search::{Indexes, counted};
 
 const INSTANCE: &str = "processInstanceKey";
 const EVENT: &str = "elementId";
