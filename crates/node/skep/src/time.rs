@@ -140,7 +140,7 @@ fn time_of_day(text: &str) -> Option<Time> {
         .bytes()
         .all(|it| matches!(it, b'0'..=b'9' | b':' | b'.'));
     let time = format!("{hour:0>2}:{rest}").parse().ok();
-    time.filter(|_| is_plain && !hour.is_empty())
+    time.filter(|_| is_plain && (1..=2).contains(&hour.len()))
 }
 
 #[cfg(test)]
