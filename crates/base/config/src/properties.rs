@@ -401,7 +401,7 @@ const AFTER_BACKUPS: &[Property] = &[
     key(
         "zeebe.broker.index.discardMissingHistory",
         "false",
-        "Gives up the history that HISTORY_MISSING reports as damaged or absent in the backup store. Remove it afterwards.",
+        "Gives up history that a restore or a running broker cannot get from the backup store. Remove it afterwards.",
     ),
     key(
         "zeebe.broker.documents.directory",

@@ -365,12 +365,12 @@ async fn index_damage_and_slow_clocks_do_not_hide_state_damage() {
 }
 
 #[tokio::test]
-async fn unreadable_index_is_damage_but_an_outage_is_not() {
+async fn an_error_of_the_store_is_no_damage_of_the_index() {
     let shared = Shared::new().await;
     for (kind, is_damage) in [
         (BlobErrorKind::Archived, true),
         (BlobErrorKind::Damaged, true),
-        (BlobErrorKind::Other, true),
+        (BlobErrorKind::Other, false),
         (BlobErrorKind::Unreachable, false),
     ] {
         let plan = Plan::From(0, Fault::Refuse(kind));

@@ -226,7 +226,7 @@ mod tests {
         let (_, manifests) = read_backup(&*memory, BackupId::new(7), &retry)
             .await
             .unwrap();
-        let name = "part-0".to_owned();
+        let name = "manifest-1".to_owned();
         let stored = StoredIndex {
             files: vec![StoredFile { name, bytes: 1 }],
             chunks: manifests[0].chunks.clone(),

@@ -247,7 +247,7 @@ mod tests {
             (3_600_000, "60 min"),
             (86_399_999, "23 h 59 min"),
         ] {
-            let text = format!(". The last {expected} of work are not restored.");
+            let text = format!(". At least the last {expected} of work are not restored.");
             assert_eq!(after(later), text);
         }
     }
