@@ -25,6 +25,8 @@ const ROOT_CAUSES: [Kind; 4] = [
 /// The command for a cause that has none of its own.
 const INSPECT: &str = "skep cluster status";
 const UNKNOWN_COST: &str = "an unknown amount";
+const NO_COST: &str = "nothing";
+const HISTORY: &str = "the history of ended instances";
 
 /// What a node knows about its cluster.
 #[derive(Debug, Clone, Default)]
@@ -43,6 +45,10 @@ pub struct Facts {
     pub members: Option<Vec<MemberStatus>>,
     /// What can be restored. Only a broker knows it.
     pub recovery: Option<Reply<RecoveryStatus>>,
+    /// Whether a restore would lack the history that the index has.
+    pub lacks_history: bool,
+    /// Whether the backup store is a directory on the disk of the data.
+    pub store_shares_disk: bool,
     /// The time, in epoch milliseconds.
     pub now_ms: u64,
 }
@@ -114,6 +120,28 @@ impl Facts {
     }
 
     fn total_loss_cost(&self) -> String {
+        let mut cost = self.lost_work();
+        if self
+            .recovery_status()
+            .is_none_or(|it| it.restore_point_ms.is_none())
+        {
+            return cost;
+        }
+        if self.lacks_history {
+            cost = match cost == NO_COST {
+                true => HISTORY.to_owned(),
+                false => format!("{cost}, and {HISTORY}"),
+            };
+        }
+        match self.store_shares_disk {
+            true => format!(
+                "everything if the disk is lost, since the backups are on it too, and otherwise {cost}"
+            ),
+            false => cost,
+        }
+    }
+
+    fn lost_work(&self) -> String {
         let last = |ms: u64| {
             let duration = SignedDuration::from_secs(ms.div_ceil(1000).cast_signed());
             format!("the last {} of work", rough(duration))
@@ -127,7 +155,7 @@ impl Facts {
                 }
                 (None, Some(ms)) => format!("at least {}", last(ms)),
                 (None, None) => UNKNOWN_COST.to_owned(),
-                (Some(_), Some(0)) => "nothing".to_owned(),
+                (Some(_), Some(0)) => NO_COST.to_owned(),
                 (Some(at), behind) => last(behind.unwrap_or(self.now_ms.saturating_sub(at).max(1))),
             },
         }
@@ -247,8 +275,8 @@ mod tests {
             replication_factor: 3,
             conditions: conditions.iter().map(condition).collect(),
             members: Some((0..3).map(member).collect()),
-            recovery: None,
             now_ms: 61_000,
+            ..Facts::default()
         }
     }
 
@@ -413,6 +441,36 @@ mod tests {
         ] {
             let facts = changed(|it| it.recovery = recovery);
             assert_eq!(facts.verdict().total_loss_cost, cost);
+        }
+    }
+
+    #[test]
+    fn history_and_a_shared_disk_count() {
+        for (behind, lacks_history, store_shares_disk, start, end) in [
+            (0, true, false, HISTORY, HISTORY),
+            (900, true, false, "the last 1s of work, and", HISTORY),
+            (
+                0,
+                false,
+                true,
+                "everything if the disk",
+                "otherwise nothing",
+            ),
+            (0, true, true, "everything if the disk", HISTORY),
+        ] {
+            let status = RecoveryStatus {
+                restore_point_ms: Some(1000),
+                milliseconds_behind: Some(behind),
+                ..RecoveryStatus::default()
+            };
+            let facts = Facts {
+                recovery: Some(Ok(status)),
+                lacks_history,
+                store_shares_disk,
+                ..three(&[])
+            };
+            let cost = facts.verdict().total_loss_cost;
+            assert!(cost.starts_with(start) && cost.ends_with(end), "{cost}");
         }
     }
 

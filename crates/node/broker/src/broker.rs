@@ -393,6 +393,11 @@ fn managed(
         record: Arc::clone(&shared.record),
         log: shared.log.clone(),
         data: shared.data.path().to_owned(),
+        store_directory: config
+            .backup
+            .store
+            .as_ref()
+            .and_then(crate::file_modes::base_path),
         started_at_ms: now_ms(),
         cluster: config.cluster.clone(),
         site: PrimarySite::new(shared, owned, &in_place),

@@ -39,7 +39,8 @@ pub fn close_directories(config: &BrokerConfig) {
     }
 }
 
-fn base_path(store: &BackupStoreConfig) -> Option<PathBuf> {
+/// The directory of a store in the file system.
+pub fn base_path(store: &BackupStoreConfig) -> Option<PathBuf> {
     match store {
         BackupStoreConfig::Filesystem(path) => Some(path.clone()),
         BackupStoreConfig::Sealed(inner, _) => base_path(inner),

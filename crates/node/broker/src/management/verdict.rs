@@ -1,6 +1,7 @@
 //! Collects what only a broker knows for the verdict: votes, the recovery status, and the details of
 //! its conditions.
 
+use std::os::unix::fs::MetadataExt as _;
 use std::time::{Duration, Instant};
 
 use antidote::Mutex;
@@ -8,6 +9,7 @@ use skep_admin::verdict::Verdict;
 use skep_admin::{RecoveryStatus, Reply};
 use skep_dispatch::Brokers as _;
 use skep_management::Node as _;
+use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use crate::management::ManagedNode;
@@ -53,14 +55,30 @@ pub async fn verdict(
     node: &ManagedNode,
     recovery: impl Future<Output = Reply<RecoveryStatus>>,
 ) -> Verdict {
-    let (recovery, members) = tokio::join!(biased; recovery, node.membership.members());
+    let (recovery, members, store_shares_disk) =
+        tokio::join!(biased; recovery, node.membership.members(), store_shares_disk(node));
     let (mut facts, own) = (node.router.verdict_facts(), node.router.own.0);
     let detailed = node.conditions().into_iter().map(|it| (own, it));
     // Only the summaries have the conditions that are added around the broker.
     facts.conditions.splice(..0, detailed);
     if facts.is_primary {
+        let lacks_index = recovery.as_ref().is_ok_and(|it| it.lacks_index);
+        facts.lacks_history = lacks_index && node.router.local.role.indexes().is_some();
+        facts.store_shares_disk = store_shares_disk;
         (facts.recovery, facts.members) = (Some(recovery), Some(members));
     }
     facts.now_ms = skep_system::clock::now_ms();
     facts.verdict()
+}
+
+async fn store_shares_disk(node: &ManagedNode) -> bool {
+    let Some(store) = node.store_directory.clone() else {
+        return false;
+    };
+    let data = node.data.clone();
+    let compared = spawn_blocking(move || {
+        let [store, data] = [store, data].map(|path| path.metadata().ok().map(|it| it.dev()));
+        store.is_some() && store == data
+    });
+    matches!(timeout(STORE_WAIT, compared).await, Ok(Ok(true)))
 }
