@@ -24,6 +24,7 @@ mod conditionals;
 mod console;
 mod decisions;
 mod documents;
+mod dropped_work;
 mod dry_runs;
 mod elements;
 mod expressions;

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use skep_admin::Dropped;
 use skep_admin::instances::{Requester, Scope};
 use skep_dispatch::{Brokers, Queries};
 use skep_gateway::access::Caller;
@@ -16,6 +17,7 @@ use skep_protocol::{Actor, ActorKind, Key, OperationReference, Tenant};
 use skep_query::{Entity, SearchRequest};
 use tokio::time::{Instant, sleep};
 
+use crate::dropped_work;
 use crate::problem::Problem;
 use crate::restoration_inputs::{INPUT_VERSION, Input};
 use crate::search::Indexes;
@@ -135,6 +137,12 @@ impl RestorationClient {
         let request = SearchRequest::read(entity, query).map_err(refusal)?;
         let page = self.indexes.page(&request, |_| {}).await.map_err(refusal)?;
         Ok(request.response(&page))
+    }
+
+    /// The work after a time in epoch milliseconds, which a restore to that time would drop.
+    pub async fn work_after(&self, time_ms: u64) -> Result<Dropped, (u16, String)> {
+        let counted = dropped_work::count(&self.indexes, time_ms).await;
+        counted.map_err(refusal)
     }
 
     /// Restores an instance or an input. Returns the key of a new instance.

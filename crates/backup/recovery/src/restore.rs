@@ -37,6 +37,7 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 pub use self::layout::{LayoutSource, describe as describe_layout};
+use crate::diverged::shared_until_ms;
 use crate::identity::stored::Newest;
 pub use crate::planning::WantedPoint;
 use crate::planning::plan;
@@ -84,6 +85,8 @@ pub struct Restored {
     pub predates_documents: bool,
     /// Whether the users and rights are the newest ones in the store.
     pub has_newest_identity: bool,
+    /// Until when it shares its past with the current timeline, if a dry run could tell.
+    pub shared_until_ms: Option<u64>,
     /// The layout of the restored cluster.
     pub layout: Layout,
     /// How that differs from the restore point.
@@ -153,6 +156,7 @@ struct Found {
     partition_count: u32,
     chosen: layout::Chosen,
     identity: Newest,
+    shared_until_ms: Option<u64>,
 }
 
 impl Found {
@@ -174,6 +178,7 @@ impl Found {
             predates_documents: (self.backup.cluster.partitions.iter())
                 .all(|one| one.identity.state_version < FeatureLevel::V3.0),
             has_newest_identity: !matches!(self.identity, Newest::Unknown),
+            shared_until_ms: self.shared_until_ms,
         }
     }
 
@@ -229,6 +234,7 @@ pub async fn restore(
             notes: Vec::new(),
             predates_documents: false,
             has_newest_identity: false,
+            shared_until_ms: None,
             layout: skep_data_dir::starting_layout(config)?,
             layout_difference: None,
         });
@@ -357,6 +363,29 @@ pub(crate) fn manifests(moment: &Moment, partition_count: u32) -> Vec<PartitionM
     moment.manifests().cloned().chain(added).collect()
 }
 
+async fn choose_layout(
+    config: &BrokerConfig,
+    store: &BlobRef,
+    moment: &Moment,
+    source: LayoutSource,
+) -> Result<layout::Chosen, RestoreError> {
+    let log = moment.timeline.as_ref();
+    let stored = match log.filter(|log| !log.is_empty() && source != LayoutSource::InEffect) {
+        Some(log) => StoredLayout::of_log(&**store, log, &RetryPolicy::default()).await?,
+        None => Vec::new(),
+    };
+    let uploaders = moment.base.partitions.iter().map(|it| it.identity.node_id);
+    let facts = layout::Facts {
+        node: config.node_id,
+        configured: &config.cluster.configured,
+        stored: &stored,
+        uploaders: uploaders.collect(),
+        partitions: moment.partition_count(),
+        time_ms: moment.time_ms,
+    };
+    facts.choose(source)
+}
+
 async fn find(
     config: &BrokerConfig,
     store: &BlobRef,
@@ -379,25 +408,14 @@ async fn find(
     };
     let at = (point, moment.timeline.as_deref());
     let identity = Box::pin(identity::to_keep((config, wanted), store, &mut planner, at)).await?;
+    let shared_until_ms = match wanted.dry_run {
+        true => shared_until_ms(&mut planner, &moment).await,
+        false => None,
+    };
     let recorded = planner.recorded();
     let timelines = recorded.history.all().len() as u32;
     let is_by_time = matches!(wanted.point, WantedPoint::At(_) | WantedPoint::Newest);
-    let log = moment.timeline.as_ref();
-    let stored = match log.filter(|log| !log.is_empty() && wanted.layout != LayoutSource::InEffect)
-    {
-        Some(log) => StoredLayout::of_log(&**store, log, &search.retry).await?,
-        None => Vec::new(),
-    };
-    let uploaders = moment.base.partitions.iter().map(|it| it.identity.node_id);
-    let facts = layout::Facts {
-        node: config.node_id,
-        configured: &config.cluster.configured,
-        stored: &stored,
-        uploaders: uploaders.collect(),
-        partitions: moment.partition_count(),
-        time_ms: moment.time_ms,
-    };
-    let chosen = facts.choose(wanted.layout)?;
+    let chosen = choose_layout(config, store, &moment, wanted.layout).await?;
     let partition_count = match &chosen.layout {
         Some(layout) => layout.partition_count(),
         None => configured_partitions(config, moment.partition_count())?,
@@ -416,6 +434,7 @@ async fn find(
         counted: moment.partition_count(),
         point,
         identity,
+        shared_until_ms,
         place: is_by_time.then(|| Place::of(&moment)),
         timeline: moment.timeline.clone(),
         key_ceiling: key_ceiling(&**store, &recorded.backups, &search.retry).await?,

@@ -114,6 +114,9 @@ pub struct Check {
     pub estimate: Estimate,
     /// What the operator should know about this restore point.
     pub notes: Vec<String>,
+    /// Until when it shares its past with the current timeline, in epoch milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shared_until_ms: Option<u64>,
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::BackupId;
+use crate::instances::InstanceKey;
 
 /// A restore point in the backup store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,6 +52,48 @@ pub struct RestoreCheck {
     /// What the operator should know before confirming.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
+    /// The work after this time, in epoch milliseconds, is dropped. An undo has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dropped_after_ms: Option<u64>,
+    /// That work, if the search index could count it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dropped: Option<Dropped>,
+}
+
+/// The work that a restore would drop.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Dropped {
+    /// By tenant and process.
+    pub work: Vec<DroppedWork>,
+    /// Process instances whose history has been deleted since, and which may return.
+    pub erased_instance_keys: Vec<InstanceKey>,
+    /// Whether there is more, because a list was cut or history is still being restored.
+    pub is_incomplete: bool,
+}
+
+/// What has happened to a process of a tenant since the restore point.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DroppedWork {
+    /// The tenant.
+    pub tenant_id: String,
+    /// `None` for what belongs to no single process: messages and deployments.
+    pub process_definition_id: Option<String>,
+    /// Instances that have started, and vanish.
+    pub started_instances: u64,
+    /// Earlier instances that have ended, and run again.
+    pub ended_instances: u64,
+    /// Completed jobs.
+    pub completed_jobs: u64,
+    /// Completed user tasks.
+    pub completed_user_tasks: u64,
+    /// Published messages.
+    pub messages: u64,
+    /// Deployments.
+    pub deployments: u64,
+    /// Instances whose history has been deleted.
+    pub erasures: u64,
 }
 
 /// The target of a restore, as the coordinator has resolved it.

@@ -1,5 +1,6 @@
 //! This broker as the admin service, backup operations and health probes use it.
 
+mod dropped_work;
 pub mod instances;
 mod keeping;
 pub mod recovery;
@@ -94,6 +95,8 @@ pub struct ManagedNode {
     pub log: LogStore,
     /// The path of the data directory.
     pub data: PathBuf,
+    /// The directory of a backup store in the file system.
+    pub store_directory: Option<PathBuf>,
     /// When the broker was started, in epoch milliseconds.
     pub started_at_ms: u64,
     /// The cluster's configuration.

@@ -3,6 +3,7 @@
 pub mod arguments;
 pub mod choice;
 pub mod cluster;
+mod dropped;
 pub mod instances;
 mod report;
 

@@ -222,6 +222,23 @@ pub(super) fn branch_point<'a>(history: &'a History, side: &'a Timeline) -> Opti
     })
 }
 
+/// Until when a restore point shares its past with the current timeline; `None` if that is unknown.
+pub(crate) async fn shared_until_ms(planner: &mut Planner<'_>, point: &Moment) -> Option<u64> {
+    let history = planner.recorded().history.across_rollbacks();
+    let own = point.timeline.as_ref().and_then(|log| history.last_of(log));
+    let Some((own, current)) = own.zip(history.current()) else {
+        return Some(point.time_ms);
+    };
+    if history.ancestry(own).last() != history.ancestry(current).last() {
+        return Some(0);
+    }
+    let Some(origin) = branch_point(&history, own).filter(|_| own.log != current.log) else {
+        return Some(point.time_ms);
+    };
+    let branch = planner.branch_moment(origin).await.ok()??;
+    Some(branch.time_ms.min(point.time_ms))
+}
+
 /// A restore point for each base backup of the side timeline back to the branch point, oldest first.
 /// The later ones lead across gaps.
 async fn moments(

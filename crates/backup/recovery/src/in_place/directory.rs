@@ -101,6 +101,7 @@ impl DataDirectory {
         let timeline = found.timeline.or(selection.timeline);
         Ok(Check {
             found: Selection { point, timeline },
+            shared_until_ms: found.shared_until_ms,
             estimate: Estimate {
                 partitions,
                 read_bytes: stored_bytes,

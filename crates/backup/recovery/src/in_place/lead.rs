@@ -102,6 +102,8 @@ impl InPlace {
         restore_identity: bool,
     ) -> Reply<RestoreCheck> {
         let plan = self.plan(target, restore_identity).await?;
+        let mut checks = plan.reports.iter().filter_map(|it| it.check.as_ref());
+        let dropped_after_ms = checks.find_map(|check| check.shared_until_ms);
         let brokers = plan.reports.into_iter().map(|report| BrokerCheck {
             broker_id: report.broker_id,
             estimate: report.check.map(|check| check.estimate),
@@ -111,6 +113,8 @@ impl InPlace {
             brokers: brokers.collect(),
             kept: plan.kept,
             notes: plan.notes,
+            dropped_after_ms,
+            dropped: None,
         })
     }
 

@@ -307,6 +307,7 @@ impl Service for AdminService {
         // The store does not know of work that has not reached it.
         let status = self.node.metrics.kept.recovery().filter(|_| is_stored);
         check.notes.extend(status.and_then(|status| status.problem));
+        super::dropped_work::add(&self.node, &mut check).await;
         Ok(check)
     }
 

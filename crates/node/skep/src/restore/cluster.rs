@@ -321,6 +321,7 @@ fn shown(preview: &RestoreCheck) -> String {
             HumanBytes(estimate.free_bytes),
         ));
     }
+    text.extend(preview.dropped.as_ref().map(super::dropped::text));
     for note in &preview.notes {
         text.push_str(&format!("{}\n", text::line(note)));
     }

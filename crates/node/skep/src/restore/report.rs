@@ -216,6 +216,7 @@ mod tests {
             notes: Vec::new(),
             predates_documents: false,
             has_newest_identity: false,
+            shared_until_ms: None,
             outcome: Outcome::Done,
             point: RestorePoint {
                 backup: BackupId::new(7),

@@ -76,6 +76,7 @@ mod rest_clients;
 mod rest_commands;
 mod restore_failures;
 mod restore_interrupted;
+mod restore_preview;
 mod restored_cluster;
 mod retries;
 mod returned_instances;

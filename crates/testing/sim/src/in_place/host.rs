@@ -251,6 +251,7 @@ impl Disk for Process {
                 },
                 estimate: Estimate::default(),
                 notes: Vec::new(),
+                shared_until_ms: None,
             })
         })
     }
