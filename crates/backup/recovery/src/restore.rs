@@ -37,7 +37,7 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 pub use self::layout::{LayoutSource, describe as describe_layout};
-use crate::diverged::shared_until_ms;
+use crate::branches::shared_until_ms;
 use crate::identity::stored::Newest;
 pub use crate::planning::WantedPoint;
 use crate::planning::plan;

@@ -25,7 +25,6 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
 use self::limits::{INSTANCES_MAX, PAGE_MAX, PASS_FRESH, PASS_KEPT, WAIT};
-pub(crate) use self::pass::shared_until_ms;
 use self::work::Work;
 use crate::instances::{Restorer, current_of};
 use crate::past::PastError;

@@ -6,15 +6,14 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use skep_admin::diverged::Divergence;
-use skep_backup::history::{
-    Ancestry, Cause, History, Origin, Planner, Search, Target, Timeline, Wanted,
-};
+use skep_backup::history::{Ancestry, Cause, History, Planner, Search, Target, Timeline, Wanted};
 use skep_backup::journal::{JournalCursor, Moment, NextBatches, read_journal};
 use skep_backup::{PartitionId, RestoreError, RetryPolicy, SinkError};
 use skep_protocol::{Batch, LogEntry};
 use skep_system::clock::now_ms;
 
 use super::work::{Place, Work};
+use crate::branches::branch_point;
 use crate::past::{PastError, Reader, decode};
 
 /// Adds the side timeline's records to `work`, and describes the timeline.
@@ -201,42 +200,6 @@ fn side_timeline(
             .or(left_by_promotions(history).next()),
     };
     Ok(side.and_then(|side| history.last_of(&side.log)))
-}
-
-/// The last restore point that a timeline shares with the current one.
-pub(super) fn branch_point<'a>(history: &'a History, side: &'a Timeline) -> Option<&'a Origin> {
-    let current = history.current()?;
-    let is_shared = |one: &&Timeline| history.ancestry(current).any(|other| other.log == one.log);
-    let shared = &history.ancestry(side).find(is_shared)?.log;
-    let origins = history
-        .ancestry(side)
-        .chain(history.ancestry(current))
-        .filter_map(|one| one.origin.as_ref());
-    let exits = origins.filter(|origin| origin.from.as_ref() == Some(shared));
-    exits.reduce(|one, other| {
-        let is_earlier = match one.cut > 0 && other.cut > 0 {
-            true => one.cut < other.cut,
-            false => (one.backup_id, one.cut) < (other.backup_id, other.cut),
-        };
-        if is_earlier { one } else { other }
-    })
-}
-
-/// Until when a restore point shares its past with the current timeline; `None` if that is unknown.
-pub(crate) async fn shared_until_ms(planner: &mut Planner<'_>, point: &Moment) -> Option<u64> {
-    let history = planner.recorded().history.across_rollbacks();
-    let own = point.timeline.as_ref().and_then(|log| history.last_of(log));
-    let Some((own, current)) = own.zip(history.current()) else {
-        return Some(point.time_ms);
-    };
-    if history.ancestry(own).last() != history.ancestry(current).last() {
-        return Some(0);
-    }
-    let Some(origin) = branch_point(&history, own).filter(|_| own.log != current.log) else {
-        return Some(point.time_ms);
-    };
-    let branch = planner.branch_moment(origin).await.ok()??;
-    Some(branch.time_ms.min(point.time_ms))
 }
 
 /// A restore point for each base backup of the side timeline back to the branch point, oldest first.

@@ -200,7 +200,7 @@ fn branch_point_is_the_last_shared_restore_point() {
     let cuts = history
         .all()
         .iter()
-        .map(|side| pass::branch_point(&history, side).map(|origin| origin.cut));
+        .map(|side| crate::branches::branch_point(&history, side).map(|origin| origin.cut));
     assert_eq!(
         Vec::from_iter(cuts),
         [Some(20), None, Some(10), Some(20), Some(40), None]

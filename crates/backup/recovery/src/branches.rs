@@ -1,0 +1,40 @@
+//! Where a timeline leaves the current one.
+
+use skep_backup::history::{History, Origin, Planner, Timeline};
+use skep_backup::journal::Moment;
+
+/// The last restore point that a timeline shares with the current one.
+pub(crate) fn branch_point<'a>(history: &'a History, side: &'a Timeline) -> Option<&'a Origin> {
+    let current = history.current()?;
+    let is_shared = |one: &&Timeline| history.ancestry(current).any(|other| other.log == one.log);
+    let shared = &history.ancestry(side).find(is_shared)?.log;
+    let origins = history
+        .ancestry(side)
+        .chain(history.ancestry(current))
+        .filter_map(|one| one.origin.as_ref());
+    let exits = origins.filter(|origin| origin.from.as_ref() == Some(shared));
+    exits.reduce(|one, other| {
+        let is_earlier = match one.cut > 0 && other.cut > 0 {
+            true => one.cut < other.cut,
+            false => (one.backup_id, one.cut) < (other.backup_id, other.cut),
+        };
+        if is_earlier { one } else { other }
+    })
+}
+
+/// Until when a restore point shares its past with the current timeline; `None` if that is unknown.
+pub(crate) async fn shared_until_ms(planner: &mut Planner<'_>, point: &Moment) -> Option<u64> {
+    let history = planner.recorded().history.across_rollbacks();
+    let own = point.timeline.as_ref().and_then(|log| history.last_of(log));
+    let Some((own, current)) = own.zip(history.current()) else {
+        return Some(point.time_ms);
+    };
+    if history.ancestry(own).last() != history.ancestry(current).last() {
+        return Some(0);
+    }
+    let Some(origin) = branch_point(&history, own).filter(|_| own.log != current.log) else {
+        return Some(point.time_ms);
+    };
+    let branch = planner.branch_moment(origin).await.ok()??;
+    Some(branch.time_ms.min(point.time_ms))
+}
