@@ -62,7 +62,7 @@ services:
       ZEEBE_BROKER_NETWORK_ADVERTISEDHOST: broker-2
     volumes: ["data-2:/usr/local/skep/data"]
   s3:
-    image: versity/versitygw:v1.8.0
+    image: versity/versitygw:v1.12.0
     environment:
       ROOT_ACCESS_KEY: skep
       ROOT_SECRET_KEY: ${S3_SECRET:-change-this}

@@ -207,7 +207,7 @@ class Recovery(unittest.TestCase):
         namespace, gcs_port, azure_port = Namespace("clouds"), free_port(), free_port()
         gcs = self.serve([TOOLS / "bin/gcs-emulator", f"127.0.0.1:{gcs_port}", new_directory(), "backups"], gcs_port)
         azurite = TOOLS / "azurite/node_modules/azurite/dist/src/blob/main.js"
-        options = ["--blobHost=127.0.0.1", f"--blobPort={azure_port}", "--silent", "--skipApiVersionCheck"]
+        options = ["--blobHost=127.0.0.1", f"--blobPort={azure_port}", "--silent", "--disableTelemetry", "--skipApiVersionCheck"]
         azure = self.serve(["node", azurite, *options, "--location", new_directory()], azure_port)
         # The emulator's fixed account.
         key = "Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw=="

@@ -1,6 +1,6 @@
 module gcs-emulator
 
-go 1.26
+go 1.27
 
 require github.com/fsouza/fake-gcs-server v1.56.1
 

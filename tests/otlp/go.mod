@@ -1,6 +1,6 @@
 module otlp-receiver
 
-go 1.26.0
+go 1.27
 
 require (
 	go.opentelemetry.io/collector/client v1.71.0

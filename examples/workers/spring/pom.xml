@@ -8,6 +8,9 @@
   <groupId>org.example</groupId>
   <artifactId>payment-worker</artifactId>
   <version>1.0</version>
+  <properties>
+    <java.version>25</java.version>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>io.camunda</groupId>

@@ -23,12 +23,12 @@ pub struct InitArguments {
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum Language {
-    /// Python 3.11 or newer.
+    /// Python 3.15 or newer.
     Python,
-    /// TypeScript on Node.js 22 or newer.
+    /// TypeScript on Node.js 26 or newer.
     #[value(alias = "ts")]
     Typescript,
-    /// Java 17 or newer, with Maven.
+    /// Java 25 or newer, with Maven.
     Java,
 }
 

@@ -17,7 +17,7 @@ fn names(text: &str) -> BTreeSet<String> {
 }
 
 #[test]
-#[ignore = "needs a Python with zeebe-grpc, which ./test extended installs"]
+#[ignore = "needs a Python with pyzeebe, which ./test extended installs"]
 fn every_scenario_that_is_listed_passes() {
     let corpus = repository().join("testdata/corpus");
     let list = std::fs::read_to_string(corpus.join("passing.txt")).unwrap();

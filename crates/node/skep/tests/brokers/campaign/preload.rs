@@ -12,7 +12,7 @@ pub fn compile(directory: &Path) -> PathBuf {
     let library = directory.join("faults.so");
     let source = repository().join("crates/node/skep/tests/brokers/campaign/faults.c");
     let output = Command::new("cc")
-        .args(["-O1", "-shared", "-fPIC", "-o"])
+        .args(["-std=gnu23", "-O1", "-shared", "-fPIC", "-o"])
         .args([&library, &source])
         .arg("-ldl")
         .output()

@@ -37,7 +37,12 @@ impl Emulator {
         command
             .arg(repository().join(".tools/azurite/node_modules/azurite/dist/src/blob/main.js"))
             .args(["--blobHost", "127.0.0.1", "--blobPort", &port])
-            .args(["--silent", "--skipApiVersionCheck", "--location"])
+            .args([
+                "--silent",
+                "--disableTelemetry",
+                "--skipApiVersionCheck",
+                "--location",
+            ])
             .arg(directory);
         let account = format!("/{ACCOUNT}");
         Emulator::start(command, &format!("127.0.0.1:{port}"), &account)

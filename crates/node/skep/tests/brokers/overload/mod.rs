@@ -36,7 +36,7 @@ pub fn fault_file(place: &mut Place, name: &str) -> PathBuf {
     let file = place.data().with_file_name(name);
     let library = file.with_extension("so");
     let built = Command::new("cc")
-        .args(["-shared", "-fPIC", "-o"])
+        .args(["-std=gnu23", "-shared", "-fPIC", "-o"])
         .arg(&library)
         .arg(beside(&format!("{name}.c")))
         .status();
