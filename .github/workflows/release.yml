@@ -52,7 +52,7 @@ jobs:
     needs: version
     runs-on: ubuntu-24.04
     # The Debian package's dependencies are those of this system.
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     timeout-minutes: 150
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0

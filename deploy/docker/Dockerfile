@@ -4,7 +4,7 @@
 # Its glibc must be at least as new as that of the machine or image that built the program.
 ARG BASE=debian:trixie-slim
 
-FROM rust:1.95-trixie AS build
+FROM rust:1.100-trixie AS build
 WORKDIR /source
 COPY . .
 # Shown by `skep --version`. The build context has no git history.

@@ -3,10 +3,9 @@
 //! **Invariant**: requests compute hashes off the runtime, and only [`HASHINGS_MAX`] at a time, even
 //! if they are cancelled meanwhile.
 
-use argon2::password_hash::{self, Decimal, Ident, Output, Salt, SaltString};
-use argon2::{
-    Algorithm, Argon2, Block, Params, PasswordHash, PasswordHasher, PasswordVerifier, Version,
-};
+use argon2::password_hash::phc::{Output, Salt};
+use argon2::password_hash::{self, CustomizedPasswordHasher};
+use argon2::{Algorithm, Argon2, Block, Params, PasswordHash, PasswordVerifier, Version};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -24,34 +23,31 @@ const RESERVED_BYTES: usize = 64 << 20;
 /// Argon2 in memory that is released afterwards.
 struct Hasher;
 
-impl PasswordHasher for Hasher {
+impl CustomizedPasswordHasher<PasswordHash> for Hasher {
     type Params = Params;
 
-    fn hash_password_customized<'a>(
+    fn hash_password_customized(
         &self,
         password: &[u8],
-        algorithm: Option<Ident<'a>>,
-        version: Option<Decimal>,
+        salt: &[u8],
+        algorithm: Option<&str>,
+        version: Option<u32>,
         params: Params,
-        salt: impl Into<Salt<'a>>,
-    ) -> password_hash::Result<PasswordHash<'a>> {
+    ) -> password_hash::Result<PasswordHash> {
         let algorithm = algorithm.map_or(Ok(Algorithm::default()), Algorithm::try_from)?;
         let version = version.map_or(Ok(Version::default()), Version::try_from)?;
-        let (salt, mut buffer) = (salt.into(), [0; Salt::MAX_LENGTH]);
-        let decoded = salt.decode_b64(&mut buffer)?;
         let mut memory = Vec::with_capacity(RESERVED_BYTES / Block::SIZE);
         memory.resize(params.block_count(), Block::default());
         let length = params.output_len().unwrap_or(Params::DEFAULT_OUTPUT_LEN);
         let argon2 = Argon2::new(algorithm, version, params);
-        let hash = Output::init_with(length, |out| {
-            Ok(argon2.hash_password_into_with_memory(password, decoded, out, memory)?)
-        })?;
+        let mut hash = vec![0; length];
+        argon2.hash_password_into_with_memory(password, salt, &mut hash, memory)?;
         Ok(PasswordHash {
             algorithm: algorithm.ident(),
             version: Some(version.into()),
             params: argon2.params().try_into()?,
-            salt: Some(salt),
-            hash: Some(hash),
+            salt: Some(Salt::new(salt)?),
+            hash: Some(Output::new(&hash)?),
         })
     }
 }
@@ -64,8 +60,8 @@ pub async fn hash_password(password: &str) -> Result<String, Denied> {
 
 /// The same on the calling thread.
 pub fn hash_password_blocking(password: &str) -> String {
-    let salt = SaltString::encode_b64(&random::<16>()).expect("the salt has a valid length");
-    let hash = Hasher.hash_password(password.as_bytes(), &salt);
+    let (salt, params) = (random::<16>(), Params::default());
+    let hash = Hasher.hash_password_with_params(password.as_bytes(), &salt, params);
     hash.expect("no password has 4 GiB").to_string()
 }
 
@@ -106,9 +102,10 @@ mod tests {
 
     #[test]
     fn hash_equals_that_of_the_library() {
-        let salt = SaltString::encode_b64(&[7; 16]).unwrap();
-        let expected = Argon2::default().hash_password(b"honey", &salt).unwrap();
-        assert_eq!(Hasher.hash_password(b"honey", &salt), Ok(expected));
+        let (salt, params) = ([7; 16], Params::default());
+        let expected = Argon2::default().hash_password_with_params(b"honey", &salt, params.clone());
+        let found = Hasher.hash_password_with_params(b"honey", &salt, params);
+        assert_eq!(found.unwrap(), expected.unwrap());
     }
 
     #[test]

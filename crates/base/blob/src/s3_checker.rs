@@ -215,6 +215,7 @@ fn is_open(server: &TcpStream) -> bool {
         && server.set_nonblocking(false).is_ok()
 }
 
+#[expect(deprecated, reason = "Skep uses ring for TLS")]
 fn tls_config(certificate: &Path, key: &Path) -> io::Result<Arc<ServerConfig>> {
     let certificate = CertificateDer::from_pem_file(certificate).map_err(io::Error::other)?;
     let key = PrivateKeyDer::from_pem_file(key).map_err(io::Error::other)?;

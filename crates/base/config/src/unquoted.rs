@@ -19,24 +19,35 @@ pub(crate) fn truncated_secret(yaml: &str) -> Option<usize> {
     for (event, span) in Parser::new_from_str(yaml).map_while(Result::ok) {
         let mut text = String::new();
         match event {
-            Event::MappingStart(..) => {
+            Event::MappingStart { .. } => {
                 levels.push(Level::Mapping(None));
                 continue;
             }
-            Event::SequenceStart(..) => {
+            Event::SequenceStart { .. } => {
                 line = span.start.line();
                 levels.push(Level::Sequence);
                 continue;
             }
-            Event::MappingEnd | Event::SequenceEnd => drop(levels.pop()),
-            Event::Alias(used) => unused_anchors.retain(|&(anchor, _)| anchor != used),
-            Event::Scalar(value, style, anchor, tag) => {
+            Event::MappingEnd { .. } | Event::SequenceEnd { .. } => drop(levels.pop()),
+            Event::Alias {
+                anchor_id: used, ..
+            } => unused_anchors.retain(|&(anchor, _)| anchor != used),
+            Event::Scalar {
+                value,
+                style,
+                anchor_id: anchor,
+                tag,
+                ..
+            } => {
                 // An empty value has the position of the token after it.
                 if !matches!(&*value, "" | "~") {
                     line = span.start.line();
                 }
                 let has_tag = tag.is_some_and(|tag| !is_standard(&tag));
-                if style == ScalarStyle::Plain && (has_tag || anchor > 0) && is_secret(&levels) {
+                if matches!(style, ScalarStyle::Plain { .. })
+                    && (has_tag || anchor > 0)
+                    && is_secret(&levels)
+                {
                     if has_tag {
                         return Some(line);
                     }
@@ -44,7 +55,9 @@ pub(crate) fn truncated_secret(yaml: &str) -> Option<usize> {
                 }
                 text = value.into_owned();
             }
-            Event::DocumentEnd if !unused_anchors.is_empty() => return Some(unused_anchors[0].1),
+            Event::DocumentEnd { .. } if !unused_anchors.is_empty() => {
+                return Some(unused_anchors[0].1);
+            }
             _ => continue,
         }
         // Keys and values alternate.

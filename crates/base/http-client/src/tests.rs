@@ -84,13 +84,13 @@ fn closed() -> (u16, TcpSocket) {
 
 fn proxies(scheme: &str, port: u16, usage: ProxyUse) -> Proxies {
     let matcher = Matcher::builder().all(format!("{scheme}://user:word@127.0.0.1:{port}"));
-    let matcher = Arc::new(matcher.no("inside.example").build());
+    let matcher = Arc::new(matcher.no("inside.example").build_lossy());
     Proxies { matcher, usage }
 }
 
 fn direct() -> Proxies {
     Proxies {
-        matcher: Arc::new(Matcher::builder().build()),
+        matcher: Arc::new(Matcher::builder().build_lossy()),
         usage: ProxyUse::All,
     }
 }

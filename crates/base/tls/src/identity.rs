@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, pem};
 use rustls::server::WebPkiClientVerifier;
@@ -12,6 +12,7 @@ use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use thiserror::Error;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
+use crate::crypto_provider;
 use crate::current::Current;
 use crate::expiry::expires_at;
 
@@ -126,7 +127,7 @@ impl Acceptor {
     }
 
     fn read(identity: &Identity, protocol: Protocol) -> Result<TlsAcceptor, TlsError> {
-        let provider = Arc::new(ring::default_provider());
+        let provider = crypto_provider();
         let (certificate, key) = (&*identity.certificate_chain, &*identity.private_key);
         let (chain, secret) = own(certificate, key)?;
         let unusable = |error| unusable(certificate, key, &error);
@@ -216,7 +217,7 @@ impl Connector {
         files: Option<(&Path, &Path)>,
         protocol: Protocol,
     ) -> Result<TlsConnector, TlsError> {
-        let provider = Arc::new(ring::default_provider());
+        let provider = crypto_provider();
         let builder = ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .expect("the provider has ciphers for the default versions")

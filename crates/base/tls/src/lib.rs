@@ -29,6 +29,7 @@ mod listener;
 mod network;
 mod new_connections;
 mod preface;
+mod provider;
 mod repoll;
 mod sockets;
 #[cfg(feature = "testkit")]
@@ -44,5 +45,6 @@ pub use ipnet::IpNet;
 pub use listener::{Accepted, HANDSHAKE_WITHIN, Listener, RequestFilter};
 pub use network::{Backlog, Network, SimulatedNetwork, SimulatedStream};
 pub use new_connections::NewConnections;
+pub use provider::crypto_provider;
 pub use repoll::repolling;
 pub use sockets::Sockets;

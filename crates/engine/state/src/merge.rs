@@ -45,7 +45,7 @@ pub fn scan<'a>(
 
 /// Merges the layers: returns each key once, with the write of the uppermost layer that has it.
 struct Upper<'a, 'r> {
-    sources: SmallVec<[Peekable<Range<'a, KeyBytes, Op>>; USUAL_LAYERS]>,
+    sources: SmallVec<Peekable<Range<'a, KeyBytes, Op>>, USUAL_LAYERS>,
     /// Checked for each key, which costs less than a search for its end in each layer.
     range: KeyRange<'r>,
 }

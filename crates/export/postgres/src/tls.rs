@@ -40,7 +40,7 @@ pub struct Tls {
 impl Tls {
     /// Reads the files that the URL names; blocking.
     pub fn new(url: &PostgresUrl) -> Result<Tls, Error> {
-        let provider = Arc::new(crypto::ring::default_provider());
+        let provider = skep_tls::crypto_provider();
         let trusted = match &url.authorities {
             None => None,
             Some(Authorities::File(path)) => Some(certificates("sslrootcert", path)?),

@@ -174,7 +174,7 @@ impl Marks {
             has_emptied_group: false,
         };
         let mut newest: BTreeMap<u32, u64> = BTreeMap::new();
-        for (number, bytes) in data[..read].chunks_exact(MARK_BYTES).enumerate() {
+        for (number, bytes) in data[..read].as_chunks::<MARK_BYTES>().0.iter().enumerate() {
             let Some((group, mark, extent)) = decode(bytes, marks.boot) else {
                 continue;
             };

@@ -262,7 +262,7 @@ fn decode(bytes: &[u8]) -> Result<Decoded, &'static str> {
     };
     let list = checked(&bytes[SUSPECTS_AT..][..LIST_BYTES + CHECKSUM_BYTES])?;
     let mut suspects = Vec::new();
-    for entry in list.chunks_exact(SUSPECT_BYTES) {
+    for entry in list.as_chunks::<SUSPECT_BYTES>().0 {
         let deaths = u16::from_le_bytes([entry[0], entry[1]]);
         if deaths > 0 {
             let subject = subject(entry[2], entry[3], &entry[8..])?;

@@ -90,9 +90,8 @@ pub use windows::Outbox;
 
 /// Whether a simulator has planted the bug that requests are routed by an outdated layout.
 pub fn is_stale_routing_planted() -> bool {
-    #[cfg(feature = "testkit")]
-    if testkit::STALE_ROUTING.get() {
-        return true;
+    cfg_select! {
+        feature = "testkit" => testkit::STALE_ROUTING.get(),
+        _ => false,
     }
-    false
 }

@@ -62,11 +62,10 @@ pub enum Reconfiguration {
 
 /// Whether a simulator has planted the bug that a new replica votes before it has caught up.
 pub fn is_early_vote_planted() -> bool {
-    #[cfg(feature = "testkit")]
-    if crate::testkit::faults().early_vote {
-        return true;
+    cfg_select! {
+        feature = "testkit" => crate::testkit::faults().early_vote,
+        _ => false,
     }
-    false
 }
 
 /// The membership to reach.

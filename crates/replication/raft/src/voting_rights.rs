@@ -132,11 +132,10 @@ async fn begin(store: &LogStore, options: &RaftOptions, has_begun: bool) -> Resu
 
 /// Whether a bug is planted that the defences against rollbacks would hide.
 pub(crate) fn is_rollback_ignored() -> bool {
-    #[cfg(feature = "testkit")]
-    if crate::testkit::faults() != crate::testkit::Faults::NONE {
-        return true;
+    cfg_select! {
+        feature = "testkit" => crate::testkit::faults() != crate::testkit::Faults::NONE,
+        _ => false,
     }
-    false
 }
 
 /// The entries that a candidate must have.

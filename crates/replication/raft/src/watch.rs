@@ -35,7 +35,7 @@ struct Turn {
     waiting: Waiting,
 }
 
-type Waiting = SmallVec<[(u64, Waker); 4]>;
+type Waiting = SmallVec<(u64, Waker), 4>;
 
 impl<T> Shared<T> {
     fn turn(&self) -> MutexGuard<'_, Turn> {

@@ -44,7 +44,7 @@ fn spawn(test: &str, directory: &Path, before: &str) -> (Child, Lines<BufReader<
 fn write_until_killed() {
     let directory = std::env::var_os(DIRECTORY).unwrap();
     let store = open(Path::new(&directory));
-    for generation in generation(&store) + 1.. {
+    for generation in generation(&store) + 1..u64::MAX {
         write(&store, &batch(generation, SIZE), &generation.to_string()).unwrap();
         println!("written {generation}");
         store.compact().unwrap();

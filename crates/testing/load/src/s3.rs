@@ -18,7 +18,6 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use rustls::ServerConfig;
-use rustls::crypto::ring::default_provider;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 
@@ -60,7 +59,7 @@ pub fn serve(place: &mut Place) -> Result<(), Failure> {
 /// The server's side of TLS, and its certificate as PEM.
 fn self_signed() -> Result<(TlsAcceptor, String), Box<dyn std::error::Error>> {
     let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()])?;
-    let config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
+    let config = ServerConfig::builder_with_provider(skep_tls::crypto_provider())
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
         .with_single_cert(vec![made.cert.der().clone()], made.signing_key.into())?;

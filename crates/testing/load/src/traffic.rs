@@ -175,7 +175,7 @@ impl Traffic {
 async fn start_all(clients: Clients, load: Load, payload_bytes: usize, shared: Arc<Shared>) {
     let payload = "x".repeat(payload_bytes);
     let (origin, mut last) = (shared.begun.elapsed(), 0);
-    for turn in 0u64.. {
+    for turn in 0..u64::MAX {
         let due = planned(load, turn).map(|planned| origin + planned);
         if let Some(due) = due {
             sleep_until(shared.begun + due).await;

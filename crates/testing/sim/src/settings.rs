@@ -401,7 +401,7 @@ fn store_of_seed(
         Some(Plant::ObjectsRekeyed) => (false, true),
         Some(plant) => (plant.is_of_journal(), false),
     };
-    let journal = Some(journal).filter(|_| has_journal && cuts_ms.is_some());
+    let journal = (has_journal && cuts_ms.is_some()).then_some(journal);
     (journal, is_encrypted)
 }
 

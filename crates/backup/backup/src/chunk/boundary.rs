@@ -49,16 +49,13 @@ fn key_hash(key: &[u8]) -> u64 {
         let state = (state ^ word).wrapping_mul(FACTOR);
         state ^ state >> 32
     };
-    let mut words = key.chunks_exact(8);
+    let (words, rest) = key.as_chunks();
     let mut state = mix(SEED, key.len() as u64);
-    for word in &mut words {
-        state = mix(
-            state,
-            u64::from_le_bytes(word.try_into().expect("chunks_exact gives 8 bytes")),
-        );
+    for word in words {
+        state = mix(state, u64::from_le_bytes(*word));
     }
     let mut last = [0; 8];
-    last[..words.remainder().len()].copy_from_slice(words.remainder());
+    last[..rest.len()].copy_from_slice(rest);
     mix(mix(state, u64::from_le_bytes(last)), SEED)
 }
 

@@ -73,19 +73,23 @@ impl Reader<'_> {
             self.at = span.start;
             let anchor = event.anchor_id();
             let value = match event {
-                Event::Scalar(text, style, _, tag) => scalar(&text, style, tag.as_deref()),
-                Event::SequenceStart(..) => {
+                Event::Scalar {
+                    value, style, tag, ..
+                } => scalar(&value, style, tag.as_deref()),
+                Event::SequenceStart { .. } => {
                     let items = std::iter::from_fn(|| self.node(depth + 1).transpose());
                     Some(items.collect::<Result<_, _>>()?)
                 }
-                Event::MappingStart(..) => Some(self.mapping(depth + 1)?),
-                Event::Alias(id) => {
+                Event::MappingStart { .. } => Some(self.mapping(depth + 1)?),
+                Event::Alias { anchor_id: id, .. } => {
                     let copy = self.anchors.get(&id).cloned();
                     copy.iter().try_for_each(|copy| self.charge(copy, depth))?;
                     copy
                 }
-                Event::UnresolvedAlias(_) => None,
-                Event::SequenceEnd | Event::MappingEnd | Event::StreamEnd => break,
+                Event::UnresolvedAlias { .. } => None,
+                Event::SequenceEnd { .. } | Event::MappingEnd { .. } | Event::StreamEnd { .. } => {
+                    break;
+                }
                 _ => continue,
             };
             let value = value.ok_or_else(|| self.error(SYNTAX))?;
@@ -147,8 +151,8 @@ impl Reader<'_> {
 }
 
 fn scalar(text: &str, style: ScalarStyle, tag: Option<&Tag>) -> Option<Value> {
-    let is_null =
-        style == ScalarStyle::Plain && matches!(text, "" | "~" | "null" | "Null" | "NULL");
+    let is_null = matches!(style, ScalarStyle::Plain { .. })
+        && matches!(text, "" | "~" | "null" | "Null" | "NULL");
     match tag.map(Tag::original).as_deref() {
         Some("!!binary") => {
             let quoted = format!("!!binary {}", Value::from(text));

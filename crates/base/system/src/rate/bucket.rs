@@ -76,7 +76,7 @@ impl Bucket {
             there.then(|| self.rate.take(full_at, now, 1))
         };
         let order = Ordering::Relaxed;
-        self.full_at.fetch_update(order, order, taken).is_ok()
+        self.full_at.try_update(order, order, taken).is_ok()
     }
 
     /// Takes `count` tokens, whether or not they are there. Missing ones become a debt of at most
@@ -86,7 +86,7 @@ impl Bucket {
         let taken = |full_at| Some(self.rate.take(full_at, now, count));
         let order = Ordering::Relaxed;
         // The update always returns a value, so it cannot fail.
-        let _ = self.full_at.fetch_update(order, order, taken);
+        let _ = self.full_at.try_update(order, order, taken);
     }
 }
 

@@ -65,7 +65,7 @@ fn connector(trusted: &Authority, own: Option<(String, String)>) -> TlsConnector
     let mut roots = RootCertStore::empty();
     let trusted = CertificateDer::from_pem_slice(trusted.pem().as_bytes()).unwrap();
     roots.add(trusted).unwrap();
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = skep_tls::crypto_provider();
     let builder = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .unwrap()

@@ -147,7 +147,7 @@ fn evaluate(
         return value.ok();
     };
     let outcome = model.evaluate(decision, &scope, &environment());
-    Some(outcome.result.map_or(Value::Null, |value| value))
+    Some(outcome.result.unwrap_or(Value::Null))
 }
 
 #[derive(Default)]

@@ -16,7 +16,7 @@ use crate::processing::{Processing, RECORD_OVERHEAD, Result};
 use crate::tables::variables::{self, StoredVariable};
 
 /// The scopes with variables among this one and those around it, innermost first.
-pub(crate) fn scopes(p: &mut Processing, scope: Key) -> Result<SmallVec<[Key; 4]>> {
+pub(crate) fn scopes(p: &mut Processing, scope: Key) -> Result<SmallVec<Key, 4>> {
     let mut found = SmallVec::new();
     let mut next = scope;
     while next.is_some() {

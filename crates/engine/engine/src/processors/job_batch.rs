@@ -58,7 +58,7 @@ fn for_record(batch: &mut JobBatch) -> JobBatch {
         let jobs = batch.jobs.iter_mut().filter_map(|it| it.job.as_mut());
         jobs.map(|job| &mut job.variables)
     }
-    let taken: SmallVec<[String; 8]> = documents(batch).map(std::mem::take).collect();
+    let taken: SmallVec<String, 8> = documents(batch).map(std::mem::take).collect();
     let mut copy = batch.clone();
     copy.skipped.clear();
     copy.held.clear();

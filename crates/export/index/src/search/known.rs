@@ -111,7 +111,7 @@ impl<'a> Known<'a> {
             0 => Share::None,
             _ => self.scan.share_of(self.node, Some(block), &summary),
         };
-        let mut passed = Some(all).filter(|_| share == Share::All);
+        let mut passed = (share == Share::All).then_some(all);
         if share == Share::Some
             && let Some(tallies) = self.tallies()
         {

@@ -288,11 +288,7 @@ impl RaftPeers for Way {
             }
             let fails = |left: u64| left.checked_sub(1);
             let order = Ordering::Relaxed;
-            if net
-                .fetches_failing
-                .fetch_update(order, order, fails)
-                .is_ok()
-            {
+            if net.fetches_failing.try_update(order, order, fails).is_ok() {
                 return Err("on purpose".to_owned());
             }
             let index = u64::from_le_bytes(ticket[..].try_into().unwrap());

@@ -33,7 +33,7 @@ impl Load {
         });
         let (customers, worker) = (Arc::clone(&load), Arc::clone(&load));
         spawn(move || {
-            for number in FIRST_NUMBER.. {
+            for number in FIRST_NUMBER..u64::MAX {
                 let load = Arc::clone(&customers);
                 spawn(move || load.order(number));
                 sleep(INTERVAL);

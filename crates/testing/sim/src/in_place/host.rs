@@ -96,10 +96,6 @@ impl Brokers {
     }
 
     /// Sends an order to the current run of a broker. It can arrive after its sender has crashed.
-    #[expect(
-        clippy::result_large_err,
-        reason = "the channel returns the message that it cannot send"
-    )]
     fn deliver(&mut self, to: usize, order: Order, answer: oneshot::Sender<Reply<Report>>) {
         let (lag, is_lost, is_answered) = (self.lag(), self.fault(LOST), !self.fault(LOST));
         let obey: Action = Box::new(move |brokers, _| {

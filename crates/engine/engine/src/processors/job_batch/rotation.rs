@@ -13,7 +13,7 @@ use crate::limits::SKIPPED_PROCESSES_MAX;
 use crate::processing::{Processing, Result};
 use crate::tables::jobs::{self, ProcessQueue};
 
-type Tenants = SmallVec<[Tenant; 2]>;
+type Tenants = SmallVec<Tenant, 2>;
 
 /// The jobs of all tenants of an activation's rights, or else of its own tenant.
 pub(super) struct Rotation<'a> {
@@ -23,7 +23,7 @@ pub(super) struct Rotation<'a> {
     pub processes: &'a IdSet,
     /// The tenants that have not had a turn; the last is next.
     waiting: Tenants,
-    turns: SmallVec<[Turn<'a>; 1]>,
+    turns: SmallVec<Turn<'a>, 1>,
     current: usize,
 }
 
@@ -136,7 +136,7 @@ fn tenants(p: &mut Processing, command: &Command, job_type: &str) -> Result<Tena
         return tenants(p, command, job_type);
     };
     let Some(rights) = &command.rights else {
-        return Ok(Tenants::from_elem(command.tenant.clone(), 1));
+        return Ok(Tenants::from([command.tenant.clone()]));
     };
     let mut found: Tenants = match &rights.tenants {
         // Iterates over the smaller set.

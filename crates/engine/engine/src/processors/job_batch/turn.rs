@@ -20,7 +20,7 @@ const LOOKED_UP_AT_ONCE: usize = 64;
 pub(super) struct Turn<'a> {
     job_type: &'a str,
     tenant: Tenant,
-    lines: SmallVec<[Line; 3]>,
+    lines: SmallVec<Line, 3>,
     /// The line of the last job, with its place.
     last: Option<(usize, Place)>,
 }
@@ -52,7 +52,7 @@ impl<'a> Turn<'a> {
             .remembered
             .process_fronts(job_type)
             .and_then(|all| all.get(&tenant));
-        let mut lines: SmallVec<[Line; 3]> = SmallVec::new();
+        let mut lines: SmallVec<Line, 3> = SmallVec::new();
         for (queue, next) in fronts
             .into_iter()
             .flatten()

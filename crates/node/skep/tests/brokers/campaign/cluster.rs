@@ -245,9 +245,9 @@ impl FaultyCluster {
     #[track_caller]
     pub fn await_all_led(&mut self) {
         let end = Instant::now() + TIMEOUT;
-        for node in 0..self.nodes.len() {
+        for (node, broker) in self.nodes.iter().enumerate() {
             loop {
-                let ready = self.nodes[node].place.try_get("/ready");
+                let ready = broker.place.try_get("/ready");
                 if ready.as_ref().is_ok_and(|(status, _)| *status < 300) {
                     break;
                 }
