@@ -251,7 +251,7 @@ mod tests {
             (1, "192.0.2.7, unknown", "10.0.0.1"),
         ] {
             let mut headers = HeaderMap::new();
-            headers.insert("x-forwarded-for", forwarded.parse().unwrap());
+            headers.insert("x-forwarded-for", forwarded.as_bytes().try_into().unwrap());
             assert_eq!(peer(from).client(&headers, &proxies).to_string(), client);
         }
     }

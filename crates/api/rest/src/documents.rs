@@ -43,7 +43,7 @@ impl Answer for Download {
 
     /// A browser must save it and not show it: it would run with the rights of this server's pages.
     fn respond(self, _: Option<Older>) -> Response {
-        let kind = HeaderValue::from_str(&self.content_type);
+        let kind = HeaderValue::from_bytes(self.content_type.as_bytes());
         let kind = kind.unwrap_or(HeaderValue::from_static("application/octet-stream"));
         let head = [
             (header::CONTENT_TYPE, kind),

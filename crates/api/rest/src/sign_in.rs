@@ -335,7 +335,7 @@ pub fn with_cookies(mut response: Response, cookies: Vec<HeaderValue>) -> Respon
 
 fn see_other(address: &str) -> Response {
     // Addresses of the provider are as its description has them.
-    match HeaderValue::from_str(address) {
+    match HeaderValue::from_bytes(address.as_bytes()) {
         Ok(address) => (StatusCode::SEE_OTHER, [(header::LOCATION, address)]).into_response(),
         Err(_) => failed(SignInError::Unavailable),
     }

@@ -32,7 +32,8 @@ impl Authority {
         let mut params = CertificateParams::new(vec![]).expect("no names are fine");
         params.distinguished_name.push(DnType::CommonName, name);
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        let key = KeyPair::generate().expect("there is randomness");
+        let key =
+            KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("there is randomness");
         Authority(CertifiedIssuer::self_signed(params, key).expect("its own key fits"))
     }
 
@@ -53,7 +54,8 @@ impl Authority {
 
     /// Signs a certificate for several hosts, valid until the year `until`.
     pub fn issue_for<'a>(&self, hosts: impl IntoIterator<Item = &'a str>, until: i32) -> Issued {
-        let key = KeyPair::generate().expect("there is randomness");
+        let key =
+            KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).expect("there is randomness");
         let hosts: Vec<String> = hosts.into_iter().map(str::to_owned).collect();
         let mut params = CertificateParams::new(hosts).expect("names of hosts");
         params.not_before = date_time_ymd(2000, 1, 1);

@@ -128,7 +128,7 @@ fn headers(config: &WebhookConfig) -> Result<HeaderMap, ArgumentError> {
     for (number, line) in (1..).zip(&config.headers) {
         let parsed = line.reveal().split_once(':').and_then(|(name, value)| {
             let name: HeaderName = name.trim().parse().ok()?;
-            Some((name, HeaderValue::from_str(value.trim()).ok()?))
+            Some((name, HeaderValue::from_bytes(value.trim().as_bytes()).ok()?))
         });
         let (name, mut value) =
             parsed.ok_or_else(|| wrong(format!("line {number} must be 'Name: value'")))?;

@@ -256,7 +256,7 @@ fn headers(config: &TracesConfig) -> Result<HeaderMap, SetupError> {
     let mut headers = HeaderMap::new();
     for (name, value) in &config.headers {
         let parsed = HeaderName::try_from(name).ok();
-        let parsed = parsed.zip(HeaderValue::from_str(value.reveal()).ok());
+        let parsed = parsed.zip(HeaderValue::from_bytes(value.reveal().as_bytes()).ok());
         let (name, mut value) = parsed.ok_or_else(|| SetupError::Header(name.clone()))?;
         value.set_sensitive(true);
         headers.append(name, value);

@@ -25,7 +25,7 @@ struct Key {
 
 impl Key {
     fn new(id: &'static str) -> Key {
-        let pair = KeyPair::generate().unwrap();
+        let pair = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
         Key { id, pair }
     }
 

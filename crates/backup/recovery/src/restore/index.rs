@@ -233,6 +233,8 @@ mod tests {
         };
         let staging = tempfile::tempdir().unwrap();
         let fill = async |kind, discards_missing| {
+            // As a failed restore does.
+            given::remove(&given_index(staging.path(), 1)).unwrap();
             let plan = Plan::From(0, Fault::Refuse(kind));
             let store: BlobRef = Arc::new(FaultyBlobStore::new(memory.clone(), plan));
             let given = GivenIndex {

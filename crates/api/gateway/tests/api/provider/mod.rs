@@ -62,7 +62,7 @@ impl Provider {
         };
         let state = Arc::new(State {
             issuer: issuer.clone(),
-            pair: KeyPair::generate().unwrap(),
+            pair: KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap(),
             secret: secret.map(str::to_owned),
             seen: Mutex::new(seen),
         });
