@@ -86,7 +86,7 @@ test("continuous backup shows its range, and a restore that can be undone", asyn
     });
     await page.goto("/backups");
     assert.equal(await figure(page, "Work at risk").innerText(), "None");
-    await page.getByText(/would cost everything if the disk .* otherwise nothing/).waitFor();
+    await page.getByText("A total loss now would cost nothing.").waitFor();
     await figure(page, "Next backup").locator("time").waitFor();
     await page.getByText("Timeline 1 is restorable from").waitFor();
     await page.getByRole("slider", { name: /current/ }).press("Shift+ArrowLeft");
