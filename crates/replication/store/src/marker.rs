@@ -19,7 +19,7 @@ pub(crate) const FORMAT_WITH_ENDS: u32 = 2;
 /// Version of the engine's files.
 pub(crate) const ENGINE_FORMAT: u32 = 3;
 /// The engine that created the store, for information only.
-pub(crate) const ENGINE: &str = "lsm-tree 3.1.10";
+pub(crate) const ENGINE: &str = "lsm-tree 3.1.14";
 
 const FIXED_BYTES: usize = 8 + 4 + 4 + 4;
 const CHECKSUM_BYTES: usize = 4;
