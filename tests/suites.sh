@@ -62,15 +62,14 @@ is_debian_like() { grep -qsxE 'ID=(debian|ubuntu)' /etc/os-release; }
 # Prints why a suite cannot run on this machine, if there is a reason.
 obstacle_of() {
     local missing=()
-    # Root installs toolchains with apt.
-    toolchain() { has "$1" || has_apt || missing+=("$2"); }
+    toolchain() { has "$1" || missing+=("$2"); }
     case $1 in
     runner | lints | postgresql | seaweedfs | opensearch | kubernetes) has_conda || missing+=("micromamba, mamba or conda") ;;&
     opensearch) has python3 || missing+=(Python) ;;
     s3 | emulators | go | otlp) toolchain go Go ;;&
     emulators | node | browser) toolchain npm "Node.js with npm" ;;&
     browser) has chromium-headless-shell || has chromium || is_debian || missing+=(Chromium) ;;
-    python | kafka) has_venv || has_apt || missing+=("Python with venv") ;;&
+    python | kafka) has_venv || missing+=("Python with venv") ;;&
     java | elasticsearch | kafka) toolchain javac "a JDK" && toolchain mvn Maven ;;
     haproxy) PATH=/usr/sbin:/usr/bin has haproxy || is_debian_like || missing+=(HAProxy) ;;
     nginx) PATH=/usr/sbin:/usr/bin has nginx || is_debian_like || has_conda || missing+=(nginx) ;;
