@@ -52,7 +52,7 @@ async function provider(t, product) {
     cookies: { keys: [randomUUID()] },
     extraParams: ["audience"],
     findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub }) }),
-    issueRefreshToken: () => state.refreshes,
+    issueRefreshToken: () => Boolean(state.refreshes),
     rotateRefreshToken: true,
     formats: { customizers: { jwt } },
     features: {

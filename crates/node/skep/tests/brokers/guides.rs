@@ -225,7 +225,9 @@ impl Session {
                     std::fs::write(path, self.real(block)).unwrap();
                 }
                 None if mark == "console" => {
-                    let needs_broker = ["$ skep ", "$ curl "].iter().any(|it| block.contains(it));
+                    // A store is checked before a broker uses it.
+                    let rest = block.replace("$ skep backup check-store", "");
+                    let needs_broker = ["$ skep ", "$ curl "].iter().any(|it| rest.contains(it));
                     if needs_broker && self.terminals.is_empty() {
                         self.start("broker", "skep dev");
                     }

@@ -246,8 +246,9 @@ pub fn follow(readme: &str, mut place: Place) -> String {
 
 /// The number of running instances at each `skep processes`.
 pub fn running_in(told: &str) -> Vec<&str> {
-    let rows = told.lines().filter(|line| line.starts_with("order "));
-    rows.filter_map(|row| row.split_whitespace().nth(3))
+    let rows = told.lines().zip(told.lines().skip(1));
+    let rows = rows.filter(|(head, row)| head.contains("RUNNING") && row.starts_with("order "));
+    rows.filter_map(|(_, row)| row.split_whitespace().nth(3))
         .collect()
 }
 

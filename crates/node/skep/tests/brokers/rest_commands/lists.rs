@@ -85,12 +85,11 @@ fn an_unknown_verb_is_an_error() {
     site.refuses(&["instances", "stop", &key], 2, "'stop' is not a verb");
     site.refuses(&["instances", &key, "cancel_all"], 2, "is not a verb");
     site.refuses(&["instances", &key, "cancel"], 2, "must directly follow");
+    // A verb may occur in a variable, so the whole filter has to match.
+    site.refuses(&["instances", "honey", "completed"], 2, "is not a verb");
+    assert_eq!(site.rows("instances honey active").0, 1);
     // A name that the cluster knows is a filter, even if nothing matches now.
-    for line in [
-        "instances work",
-        "instances honey completed",
-        "messages paid",
-    ] {
+    for line in ["instances work", "messages paid"] {
         assert_eq!(site.rows(line).0, 0, "{line}");
     }
 }
@@ -102,11 +101,7 @@ fn a_time_of_day_is_not_an_age() {
     // In this zone it is about noon, so the evening has not come yet.
     let hour = jiff::Timestamp::now().as_second() / 3_600 % 24;
     site.place.set("TZ", &format!("NOON{}", hour - 12));
-    for (filter, count) in [
-        ("--since 18:00:00", 0),
-        ("--since 00:00:00", 1),
-        ("before:18:00:00", 1),
-    ] {
+    for (filter, count) in [("--since 00:00:00", 1), ("before:18:00:00", 1)] {
         assert_eq!(
             site.rows(&format!("instances {filter}")).0,
             count,
@@ -121,5 +116,5 @@ fn a_time_of_day_is_not_an_age() {
         "18:00:00",
         "--yes",
     ];
-    site.prints(&cancel, "No running instance");
+    site.refuses(&cancel, 2, "yet to come today");
 }

@@ -11,6 +11,8 @@ use crate::common::{Place, request, text_of};
 fn archive(place: &mut Place) {
     place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
     place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUSINTERVAL", "500ms");
+    // Otherwise a lost index would be rebuilt, and the exporter would lack nothing.
+    place.set("ZEEBE_BROKER_INDEX_DISCARDMISSINGHISTORY", "true");
 }
 
 fn lose_index(place: &Place) {
