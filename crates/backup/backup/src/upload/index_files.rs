@@ -15,7 +15,6 @@ use std::sync::{Arc, OnceLock};
 
 use skep_governor::read_in_pieces;
 
-use crate::cancel::Cancel;
 use crate::chunk::{ChunkBuilder, ChunkInfo, EncodedChunk};
 use crate::content::ContentError;
 use crate::format::manifest::StoredFile;
@@ -91,17 +90,14 @@ impl IndexFile {
 pub struct IndexFiles {
     files: Vec<IndexFile>,
     pub(crate) pending: Vec<String>,
-    pub(crate) hurry: Cancel,
 }
 
 impl IndexFiles {
-    /// These files. If the backup has to end soon, `hurry` lets it go without those that are not
-    /// stored yet.
-    pub const fn new(files: Vec<IndexFile>, hurry: Cancel) -> Self {
+    /// These files.
+    pub const fn new(files: Vec<IndexFile>) -> Self {
         Self {
             files,
             pending: Vec::new(),
-            hurry,
         }
     }
 

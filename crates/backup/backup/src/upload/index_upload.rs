@@ -79,14 +79,10 @@ impl<'a> IndexUpload<'a> {
         step: impl Future<Output = Result<T, BackupError>>,
     ) -> Option<T> {
         let activity = &self.chunks.activity;
-        let result = tokio::select! {
-            biased;
-            () = self.chunks.index.hurry.cancelled() => Err("a newer backup has begun".to_owned()),
-            result = activity.unless_stalled(self.timeout, step) => result.map_err(|error| error.to_string()),
-        };
+        let result = activity.unless_stalled(self.timeout, step).await;
         activity.advance(0);
         result
-            .map_err(|reason| (self.files, self.failure) = (None, Some(reason)))
+            .map_err(|error| (self.files, self.failure) = (None, Some(error.to_string())))
             .ok()
     }
 

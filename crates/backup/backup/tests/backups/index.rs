@@ -24,7 +24,7 @@ pub fn file(directory: &Path, name: &str, seed: u64, length: usize) -> IndexFile
 
 pub fn with_index(backup: u64, partition: u32, files: Vec<IndexFile>) -> UploadRequest {
     UploadRequest {
-        index: Some(Arc::new(IndexFiles::new(files, Cancel::new()))),
+        index: Some(Arc::new(IndexFiles::new(files))),
         base: Base::Newest,
         ..request(backup, partition, &content(pairs(1, 3)))
     }
@@ -205,21 +205,6 @@ async fn a_backup_goes_without_an_index_that_the_store_has_lost() {
     assert_eq!(second.manifest.index, None);
     assert!(second.index_failure.is_some());
     assert!(verify(&store, 2).await.unwrap().is_sound());
-}
-
-#[tokio::test]
-async fn a_backup_does_not_wait_for_its_index_when_a_newer_one_begins() {
-    let store: BlobRef = Arc::new(MemoryBlobStore::new());
-    let directory = tempfile::tempdir().unwrap();
-    let files = vec![file(directory.path(), "part-0", 1, 100)];
-    let hurry = Cancel::new();
-    hurry.cancel();
-    let mut request = with_index(1, 1, Vec::new());
-    request.index = Some(Arc::new(IndexFiles::new(files, hurry)));
-    let draft = back_up_index(&store, &request).await;
-    assert_eq!(draft.manifest.index, None);
-    let reason = draft.index_failure.unwrap();
-    assert!(reason.contains("newer backup"), "{reason}");
 }
 
 /// Release 0.1.0 reads the manifest without the fields that it does not know.

@@ -123,7 +123,7 @@ async fn rebase_fetches_only_the_index_pieces_that_differ() {
         IndexFile::new(old.join(name), bytes.len() as u64, name.as_bytes())
     });
     let mut request = request(1, 1, &content(Pairs::new()));
-    request.index = Some(Arc::new(IndexFiles::new(files.collect(), Cancel::new())));
+    request.index = Some(Arc::new(IndexFiles::new(files.collect())));
     let index = back_up_one(&store, &request).await.unwrap().index.unwrap();
     std::fs::write(old.join("part-1"), noise(4, 5_000)).unwrap();
     std::fs::remove_file(old.join("part-2")).unwrap();

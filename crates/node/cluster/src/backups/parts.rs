@@ -81,8 +81,6 @@ struct Part {
     generation: u64,
     task: BackupTask,
     cancel: Cancel,
-    /// A newer backup has begun. Few can run at once, so this one does not wait for its index.
-    hurry: Cancel,
     state: watch::Receiver<PartState>,
 }
 
@@ -174,22 +172,12 @@ impl BackupParts {
             }
             part.cancel.cancel();
         }
-        for (_, older) in parts.range(..id) {
-            older.hurry.cancel();
-        }
-        let (cancel, hurry) = (Cancel::new(), Cancel::new());
-        if parts
-            .last_key_value()
-            .is_some_and(|(newest, _)| *newest > id)
-        {
-            hurry.cancel();
-        }
+        let cancel = Cancel::new();
         let (news, state) = watch::channel(PartState::Working);
         let part = Part {
             generation: backup.generation,
             task,
             cancel: cancel.clone(),
-            hurry: hurry.clone(),
             state: state.clone(),
         };
         parts.insert(id, part);
@@ -201,7 +189,7 @@ impl BackupParts {
         }
         let this = Arc::clone(self);
         self.settings.runtime.spawn(async move {
-            let ended = this.run(&backup, task, (&cancel, &hurry)).await;
+            let ended = this.run(&backup, task, &cancel).await;
             // The receivers may have gone.
             let _ = news.send(ended);
         });
@@ -223,12 +211,7 @@ impl BackupParts {
         Ok(timeline.map(|timeline| LogOfCheckpoint { timeline, index }))
     }
 
-    async fn run(
-        &self,
-        backup: &FrozenBackup,
-        task: BackupTask,
-        (cancel, hurry): (&Cancel, &Cancel),
-    ) -> PartState {
+    async fn run(&self, backup: &FrozenBackup, task: BackupTask, cancel: &Cancel) -> PartState {
         let id = BackupId::from(backup.checkpoint_id);
         let base = self.notes.lock().begin(id, &backup.written_at());
         let content = Arc::new(SnapshotContent::of_backup(Arc::new(backup.view.clone())));
@@ -261,7 +244,7 @@ impl BackupParts {
                 let request = UploadRequest {
                     identity,
                     content,
-                    index: self.index_at(backup, hurry).await,
+                    index: self.index_at(backup, cancel).await,
                     base: base.map_or(Base::Newest, Base::Given),
                     checkpoint_time_ms: time,
                     // Never before the checkpoint: versions without a checkpoint time use this one
@@ -305,18 +288,17 @@ impl BackupParts {
     }
 
     /// The files of the index at the checkpoint, if the backup can have them.
-    async fn index_at(&self, backup: &FrozenBackup, hurry: &Cancel) -> Option<Arc<IndexFiles>> {
+    async fn index_at(&self, backup: &FrozenBackup, cancel: &Cancel) -> Option<Arc<IndexFiles>> {
         let pins = self.pins.as_ref()?;
         let found = tokio::select! {
             biased;
-            () = hurry.cancelled() => Err("a newer backup has begun".to_owned()),
+            // The upload then fails too.
+            () = cancel.cancelled() => return None,
             found = pins.at(backup.checkpoint_id, backup.position, backup.time) => found,
         };
         let found = found.inspect_err(|reason| goes_without_index(backup, reason));
         let (files, pending) = found.ok()?;
-        Some(Arc::new(
-            IndexFiles::new(files, hurry.clone()).with_pending(pending),
-        ))
+        Some(Arc::new(IndexFiles::new(files).with_pending(pending)))
     }
 
     /// Whether the index is still arriving from another replica, which should then upload instead.
@@ -540,7 +522,6 @@ mod tests {
             generation: 0,
             task: BackupTask::Compare,
             cancel: Cancel::new(),
-            hurry: Cancel::new(),
             state,
         };
         parts.parts.lock().insert(CheckpointId::new(7), part);

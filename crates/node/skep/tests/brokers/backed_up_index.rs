@@ -249,6 +249,25 @@ fn a_damaged_index_in_a_backup_is_left_out_only_on_request() {
 }
 
 #[test]
+fn a_backup_keeps_its_index_when_a_newer_one_begins() {
+    let mut place = Place::new(1);
+    let port = place.serve_rest();
+    // The first upload then lasts beyond the start of the second.
+    place.set("ZEEBE_BROKER_DATA_BACKUP_UPLOADBYTESPERSECOND", "200KB");
+    let mut broker = place.start();
+    let order = repository().join("examples/order.bpmn");
+    place.skep(&["deploy", order.to_str().unwrap()]);
+    start(port, 60);
+    complete(port, 60);
+    place.begin_backup(1);
+    place.begin_backup(2);
+    for _ in 1..=2 {
+        let line = broker.await_line("the partition's backup is complete");
+        assert_eq!(field(&line, "has_index"), "true", "{line}");
+    }
+}
+
+#[test]
 fn backups_can_go_without_the_index() {
     let mut place = Place::new(1);
     place.set("ZEEBE_BROKER_INDEX_BACKUP", "false");

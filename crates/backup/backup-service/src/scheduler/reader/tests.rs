@@ -230,7 +230,7 @@ async fn damage_to_the_index_leaves_the_state_sound() {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&file, "rows").unwrap();
         let files = vec![IndexFile::new(file.path().to_owned(), 4, b"rows")];
-        let index = Arc::new(IndexFiles::new(files, Cancel::new()));
+        let index = Arc::new(IndexFiles::new(files));
         reader
             .cluster
             .upload_with(BackupId::new(2), Some(index))
