@@ -29,7 +29,8 @@ fn damaged_index_is_rebuilt_from_a_backup_and_the_log_archive() {
     damage(&place.data().join("index"));
     let mut broker = place.start();
     broker.line("the index was rebuilt from a backup and the log archive");
-    await_health(&place, "HISTORY_", false);
+    await_health(&place, "HISTORY_TRANSFER", false);
+    await_health(&place, "HISTORY_LOST", false);
     assert_eq!(everything(port), expected);
 }
 

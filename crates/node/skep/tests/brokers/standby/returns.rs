@@ -141,10 +141,9 @@ fn second_log_of_a_timeline_without_a_backup_gets_one() {
     let _new = b.start();
     create(place, 1);
     let end = Instant::now() + TIMEOUT;
-    while !place
-        .skep(&["backup", "timeline"])
-        .contains("backup 0-base2")
-    {
+    // The last kill may have interrupted a base backup, whose id is not used again.
+    let has_base = |drawn: String| ["0-base2", "0-base3"].iter().any(|id| drawn.contains(id));
+    while !has_base(place.skep(&["backup", "timeline"])) {
         assert!(Instant::now() < end, "no base backup was taken");
         std::thread::sleep(PAUSE);
     }
