@@ -41,6 +41,13 @@ impl Default for Filter {
 }
 
 impl Filter {
+    /// For a consumer on this node, which also knows DOCUMENT.
+    pub(crate) fn local() -> Filter {
+        let mut filter = Filter::default();
+        filter.value_types[usize::from(ValueType::Document.code())] = true;
+        filter
+    }
+
     /// Selects the types with these names; an empty list selects the default.
     pub fn of_names(
         record_types: &[String],

@@ -82,7 +82,7 @@ impl Worker {
         flush_interval: Duration,
     ) -> Result<Worker, ExportError> {
         let opened = CheckpointFile::open_position(&source.position);
-        let mut worker = Worker::with(source, opened, exporter, Filter::default(), flush_interval)?;
+        let mut worker = Worker::with(source, opened, exporter, Filter::local(), flush_interval)?;
         worker.is_local = true;
         Ok(worker)
     }

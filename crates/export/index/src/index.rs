@@ -131,7 +131,7 @@ impl Index {
         usage
     }
 
-    /// The position of the last deletion of history that the files know of.
+    /// The position of the last deletion of history or of a document that the files know of.
     pub fn last_deletion(&self) -> Option<Position> {
         let state = self.shared.lock();
         let tables = state

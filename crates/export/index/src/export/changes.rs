@@ -122,7 +122,7 @@ impl Changes {
             rows_left -= table.rows().len();
             bytes_left = bytes_left.saturating_sub(table.bytes());
             match entity {
-                Entity::Tombstone => batch.deletions.extend(table.rows().map(deletion)),
+                Entity::Tombstone => batch.deletions.extend(table.rows().filter_map(deletion)),
                 _ => batch.tables.push(table),
             }
             if rows_left == 0 || bytes_left == 0 {
@@ -224,11 +224,18 @@ impl Changes {
     }
 }
 
-fn deletion(tombstone: RowRef<'_>) -> Deletion {
+/// The key in a tombstone that deletes no rows: one of partition 0, which does not exist. A tombstone
+/// without any key would delete all.
+pub(crate) const NO_INSTANCE: i64 = (1 << 51) - 1;
+
+fn deletion(tombstone: RowRef<'_>) -> Option<Deletion> {
     let instance = tombstone.get(TombstoneColumn::ProcessInstanceKey);
-    match (instance, tombstone.get(TombstoneColumn::EvaluationKey)) {
-        (Cell::Number(key), _) => Deletion::ProcessInstance(key),
-        (_, Cell::Number(key)) => Deletion::DecisionEvaluation(key),
-        _ => Deletion::Before(tombstone.position()),
-    }
+    Some(
+        match (instance, tombstone.get(TombstoneColumn::EvaluationKey)) {
+            (Cell::Number(NO_INSTANCE), _) => return None,
+            (Cell::Number(key), _) => Deletion::ProcessInstance(key),
+            (_, Cell::Number(key)) => Deletion::DecisionEvaluation(key),
+            _ => Deletion::Before(tombstone.position()),
+        },
+    )
 }

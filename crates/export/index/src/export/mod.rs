@@ -9,8 +9,8 @@ mod table;
 
 use skep_query::Entity;
 
-pub(crate) use changes::Coverage;
 pub use changes::{Changes, Cursor, Since};
+pub(crate) use changes::{Coverage, NO_INSTANCE};
 pub use hold::Hold;
 pub use replicator::{History, Notes, ReplicationError, Replicator, Step};
 pub use sink::{Checkpoint, Deletion, Resync, RowBatch, RowSink, SinkError};

@@ -18,6 +18,7 @@ mod cluster_variables;
 mod decisions;
 mod definitions;
 mod deletions;
+mod documents;
 mod hidden_messages;
 mod incidents;
 mod instances;
@@ -42,7 +43,9 @@ use std::sync::Arc;
 use rustc_hash::FxHashMap;
 use skep_exporter::Exported;
 
-use skep_protocol::{Intent, Key, Need, PartitionId, Position, Record, RecordType, RecordValue};
+use skep_protocol::{
+    DocumentIntent, Intent, Key, Need, PartitionId, Position, Record, RecordType, RecordValue,
+};
 use skep_query::{
     Column, ElementInstanceColumn as Element, Entity, ProcessInstanceColumn as ProcessInstance,
     TombstoneColumn,
@@ -274,6 +277,7 @@ fn event_needs(intent: Intent) -> Need {
         Intent::Job(intent) => jobs::needs(intent),
         Intent::JobBatch(_) => Need::Activation,
         Intent::Message(_) => Need::Header,
+        Intent::Document(DocumentIntent::Deleted | DocumentIntent::Expired) => Need::All,
         Intent::Incident(intent) => incidents::needs(intent),
         Intent::Timer(intent) => subscriptions::needs_timer(intent),
         Intent::ProcessMessageSubscription(intent) => subscriptions::needs_message(intent),
@@ -362,6 +366,9 @@ fn event(fold: &mut Fold, intent: Intent, value: &RecordValue) -> Result<()> {
             cluster_variables::event(fold, intent, value)
         }
         (_, RecordValue::HistoryDeletion(value)) => deletions::event(fold, value),
+        (Intent::Document(intent), RecordValue::Document(value)) => {
+            documents::event(fold, intent, value)
+        }
         (Intent::GlobalListener(intent), RecordValue::GlobalListener(value)) => {
             listeners::event(fold, intent, value)
         }

@@ -235,6 +235,23 @@ fn a_delta_has_only_changed_rows_and_reads_no_old_block() {
 }
 
 #[test]
+fn tombstone_of_a_document_is_not_exported() {
+    let mut world = World::new(Settings::default());
+    world.write(7, None);
+    world.write(NO_INSTANCE, None);
+    world.storage.flush().unwrap();
+    assert_eq!(world.storage.index().last_deletion(), Some(Position(2)));
+    let since = Since {
+        rows: Position::NONE,
+        deletions: Position::NONE,
+    };
+    let portion = world
+        .changes()
+        .portion(PartitionId(1), since, Cursor::START);
+    assert_eq!(portion.unwrap().0.deletions, [Deletion::ProcessInstance(7)]);
+}
+
+#[test]
 fn a_snapshot_is_at_the_end_of_a_batch() {
     let mut world = World::new(Settings::default());
     let index = world.storage.index();

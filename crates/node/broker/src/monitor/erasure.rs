@@ -1,4 +1,5 @@
-//! Removes the bytes of deleted history from the log and the stores. An index rewrites its own files.
+//! Removes the bytes of deleted history and documents from the log and the stores. An index rewrites
+//! its own files.
 //!
 //! Nothing is stored: after a start, the last deletion that an index knows of is erased once more.
 

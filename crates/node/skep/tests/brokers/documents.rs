@@ -1,4 +1,4 @@
-//! Documents survive the loss of a broker, and come back with a restore.
+//! Documents survive the loss of a broker, and come back with a restore. Deleted ones leave the disks.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -7,6 +7,8 @@ use std::path::Path;
 use crate::common::cluster::{Cluster, await_ready};
 use crate::common::orders::incompressible;
 use crate::common::{Place, repository, request};
+use crate::history_deletion::files_with;
+use crate::sinks::servers::eventually;
 
 /// Uploads a document, and calls `halfway` when half of it is sent.
 pub fn upload(port: u16, id: &str, content: &str, halfway: impl FnOnce()) {
@@ -97,4 +99,42 @@ fn directory_is_imported_again_after_a_restore() {
     std::fs::remove_dir_all(directory).unwrap();
     assert_eq!(call(port, "GET", "contract"), (200, "signed".to_owned()));
     assert_eq!(call(port, "GET", "draft"), (200, "unsigned".to_owned()));
+}
+
+#[test]
+fn deleted_document_leaves_no_bytes_on_any_broker() {
+    let mut cluster = Cluster::new(3, 1, 3);
+    let port = cluster.places[0].serve_rest();
+    let restart = |brokers: Vec<crate::common::Running>| {
+        for broker in brokers {
+            broker.stop();
+        }
+        cluster.start()
+    };
+    let brokers = cluster.start();
+    let contents = [1, 2].map(|number| incompressible(number * 1_000_000, 2_000));
+    upload(port, "deleted", &contents[0], || {});
+    upload(port, "kept", &contents[1], || {});
+    // A stop writes the state.
+    let brokers = restart(brokers);
+    let before = format!("{:?}", files_with(&cluster, &contents[..1]));
+    let places = ["/log/", "/partitions/"];
+    assert!(places.iter().all(|it| before.contains(it)), "{before}");
+    assert_eq!(call(port, "DELETE", "deleted").0, 204);
+    // An index that has not read the deletion before the stop writes it only a minute later.
+    let message = r#"{"name": "later", "correlationKey": "1"}"#;
+    request(port, "POST", "/v2/messages/publication", message);
+    cluster.await_equal_logs();
+    eventually(|| {
+        let (_, found) = request(port, "POST", "/v2/messages/search", "{}");
+        found.contains("later").then_some(()).ok_or(found)
+    });
+    // The erasure must survive a restart.
+    let _brokers = restart(brokers);
+    eventually(|| {
+        let left = files_with(&cluster, &contents[..1]);
+        left.is_empty().then_some(()).ok_or(format!("{left:?}"))
+    });
+    assert!(!files_with(&cluster, &contents[1..]).is_empty());
+    assert_eq!(call(port, "GET", "kept"), (200, contents[1].clone()));
 }

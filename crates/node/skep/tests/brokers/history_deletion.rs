@@ -53,7 +53,7 @@ fn correlate(port: u16, customer: &str, depth: u8) {
     });
 }
 
-fn files_with(cluster: &Cluster, customers: &[String]) -> Vec<std::path::PathBuf> {
+pub fn files_with(cluster: &Cluster, customers: &[String]) -> Vec<std::path::PathBuf> {
     let mut files = Vec::from_iter(cluster.places.iter().flat_map(|it| files_below(&it.data())));
     files.retain(|path| {
         let bytes = std::fs::read(path).unwrap_or_default();
