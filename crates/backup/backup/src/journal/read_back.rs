@@ -166,21 +166,8 @@ pub async fn read_segments(
     let found = retry.run(|| list_parts(store, parts)).await?;
     let (mut read, begin) = (SegmentsRead::default(), Instant::now());
     for (journal, name) in found {
-        let path = name.path(&journal);
-        if let Err(reason) = segment::read(store, &journal, name, retry).await? {
-            // It may have been trimmed meanwhile.
-            let mut names = list_from(store, &journal, (name.first, name.cut), retry)
-                .await?
-                .names;
-            let there = names.len();
-            names.retain(|one| one.path(&journal) != path);
-            let reaches = cover(&names, name.first);
-            let is_replaced = reaches.last().is_some_and(|last| last.last >= name.last);
-            if names.len() < there && !is_replaced {
-                retry.run(|| mark(store, &path)).await?;
-                read.damaged.push(DamagedSegment { path, reason });
-            }
-        }
+        read.damaged
+            .extend(check_segment(store, &journal, name, retry).await?);
         read.bytes += name.bytes;
         let seconds = read.bytes as f64 / bytes_per_second.max(1) as f64;
         tokio::time::sleep_until(begin + Duration::from_secs_f64(seconds)).await;
@@ -188,7 +175,34 @@ pub async fn read_segments(
     Ok(read)
 }
 
-async fn list_parts(
+/// Reads a segment, and marks it if it is damaged and no other one has its entries.
+pub(crate) async fn check_segment(
+    store: &dyn BlobStore,
+    journal: &JournalName,
+    name: SegmentName,
+    retry: &RetryPolicy,
+) -> Result<Option<DamagedSegment>, BackupError> {
+    let path = name.path(journal);
+    let Err(reason) = segment::read(store, journal, name, retry).await? else {
+        return Ok(None);
+    };
+    // It may have been trimmed meanwhile.
+    let mut names = list_from(store, journal, (name.first, name.cut), retry)
+        .await?
+        .names;
+    let there = names.len();
+    names.retain(|one| one.path(journal) != path);
+    let reaches = cover(&names, name.first);
+    let is_replaced = reaches.last().is_some_and(|last| last.last >= name.last);
+    if names.len() == there || is_replaced {
+        return Ok(None);
+    }
+    retry.run(|| mark(store, &path)).await?;
+    Ok(Some(DamagedSegment { path, reason }))
+}
+
+/// The segments in these parts of all journals.
+pub(crate) async fn list_parts(
     store: &dyn BlobStore,
     parts: &BTreeSet<usize>,
 ) -> Result<Vec<(JournalName, SegmentName)>, BlobError> {

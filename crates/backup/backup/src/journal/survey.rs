@@ -259,7 +259,7 @@ impl Surveyor<'_> {
     }
 
     /// The position at a cut or at the end of a segment; `None` if that cannot be read.
-    async fn position(
+    pub(super) async fn position(
         &self,
         part: &Part,
         name: Option<&SegmentName>,

@@ -79,7 +79,7 @@ pub struct CopyReport {
     pub bytes_copied: u64,
     /// Objects that were there already.
     pub there: u64,
-    /// How many of them were damaged, and have been replaced.
+    /// Objects and segments that were damaged there, and have been replaced.
     pub repaired: u64,
     /// Segments of the journal behind the backup that were copied; their bytes count, too.
     pub segments: u64,
@@ -187,9 +187,6 @@ pub async fn copy_backup(
         copy.partition(part, &mut report).await?;
     }
     copy.complete(&parts).await?;
-    if report.there > 0 {
-        report.repaired = copy.scrub().await?;
-    }
     let manifests: Vec<_> = parts.into_iter().map(|part| part.manifest).collect();
     let archive = journal::ArchiveCopy {
         from,
@@ -198,6 +195,7 @@ pub async fn copy_backup(
         parallelism: options.parallelism,
         retry,
     };
+    copy.scrub(&archive, &mut report).await?;
     let theirs = Recorded::read(&**to, options.now_ms, retry).await;
     let theirs = theirs.map_err(CopyError::Target)?;
     theirs.cache(&**to).await;

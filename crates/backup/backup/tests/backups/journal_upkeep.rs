@@ -150,6 +150,55 @@ async fn a_copied_backup_goes_on_with_its_journal() {
     assert_eq!(newest.timeline.as_deref(), Some("c2"));
 }
 
+#[tokio::test]
+async fn a_copy_reads_its_segments_back_and_repairs_them() {
+    let ((_, from), (target, to)) = (store(), store());
+    let [one, two] = cluster(15_000);
+    back_up(&from, 7, CLUSTER, [&one, &two], [2, 2]).await;
+    for log in [&one, &two] {
+        log.store(&from, CLUSTER, &[(0, 5), (5, log.next())]).await;
+    }
+    let copy_at = async |now_ms| {
+        let options = CopyOptions {
+            verify_within: Some(Duration::from_secs(10)),
+            parallelism: 2,
+            holder: "copy".to_owned(),
+            now_ms,
+            retry: RetryPolicy::never(),
+        };
+        let report = copy_backup(&from, &to, BackupId::new(7), &support::Silent, &options).await;
+        let report = report.unwrap();
+        (report.repaired, report.gaps)
+    };
+    // The length stays, so that no listing shows it.
+    let flip = async || {
+        let folder = format!("partition-00001/{:020}-", 5);
+        let mut paths = target.paths().into_iter();
+        let path = paths.find(|it| it.contains(&folder)).unwrap();
+        let mut bytes = to.get(&path).await.unwrap().to_vec();
+        *bytes.last_mut().unwrap() ^= 1;
+        to.put(&path, bytes.into()).await.unwrap();
+        path
+    };
+    assert_eq!(copy_at(1_000).await, (0, 0));
+    assert_eq!(copy_at(2_000).await, (0, 0));
+    flip().await;
+    assert_eq!(copy_at(3_000).await, (0, 0));
+    assert_eq!(copy_at(20_000).await, (1, 0));
+    let ours = find(&from, Wanted::Newest).await.unwrap();
+    let theirs = find(&to, Wanted::Newest).await.unwrap();
+    assert_eq!(
+        read(&from, &ours).await.unwrap(),
+        read(&to, &theirs).await.unwrap()
+    );
+
+    // Retention has removed it from the source.
+    let path = flip().await;
+    from.delete(&[path]).await.unwrap();
+    assert_eq!(copy_at(40_000).await, (0, 1));
+    assert!(find(&to, Wanted::Newest).await.unwrap().gap.is_some());
+}
+
 /// Changes a stored segment.
 async fn damage(memory: &MemoryBlobStore, store: &BlobRef, first: u64) {
     let paths = memory.paths().into_iter();

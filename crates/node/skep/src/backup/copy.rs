@@ -138,7 +138,7 @@ fn print(id: BackupId, location: &str, report: CopyReport, json: bool) -> Result
     };
     let repairs = match repaired {
         0 => String::new(),
-        _ => format!(" {repaired} of those were damaged, and have been replaced."),
+        _ => format!(" Damaged objects that were replaced: {repaired}."),
     };
     output::print_line(format_args!(
         "Backup {id} is in {location}: {copied} objects copied ({}), {there} were there already.{repairs}{journal}",

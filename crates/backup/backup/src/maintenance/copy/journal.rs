@@ -200,7 +200,12 @@ impl ArchiveCopy<'_> {
         Ok(grown.unwrap_or(0))
     }
 
-    async fn segment(&self, journal: &JournalName, name: SegmentName) -> Result<u64, CopyError> {
+    /// Copies one segment, whose content is checked on the way.
+    pub(super) async fn segment(
+        &self,
+        journal: &JournalName,
+        name: SegmentName,
+    ) -> Result<u64, CopyError> {
         let (path, partition) = (name.path(journal), journal.partition);
         let bytes = self.get(&path).await?;
         let object = bytes.clone();
