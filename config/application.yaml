@@ -214,6 +214,8 @@ zeebe:
           cleanupSchedule: PT1H
         # Within which time all stored backups are read back and checked, part by part; none to leave that to skep backup verify.
         verifyWithin: P7D
+        # When a broker rehearses the restore of the latest backup in its TMPDIR: an interval, a cron expression, or none.
+        rehearsalSchedule: none
         # How long the upload of one partition may make no progress before its backup fails.
         uploadTimeout: 1h
         # Bandwidth of one partition's upload, such as 50MB; 0 for no limit.

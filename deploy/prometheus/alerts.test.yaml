@@ -19,6 +19,7 @@ tests:
       - {series: 'skep_backup_restorable', values: 1x30}
       - {series: 'skep_backup_damaged', values: 0x30}
       - {series: 'skep_backup_verified_timestamp_seconds', values: 0+60x30}
+      - {series: 'skep_backup_rehearsed_timestamp_seconds', values: 0+60x30}
       - {series: 'skep_backup_differing_replicas_total', values: 0x30}
       - {series: 'skep_backup_archive_lag_seconds', values: 5x30}
       - {series: 'skep_journal_gaps_total', values: 0x30}
@@ -57,6 +58,7 @@ tests:
       - {series: 'skep_backup_restorable', values: 0x30}
       - {series: 'skep_backup_damaged', values: 1x30}
       - {series: 'skep_backup_verified_timestamp_seconds', values: -2e6x30}
+      - {series: 'skep_backup_rehearsed_timestamp_seconds', values: -2e6x30}
       - {series: 'skep_backup_differing_replicas_total', values: 0+1x30}
       - {series: 'skep_backup_archive_lag_seconds', values: 90x30}
       - {series: 'skep_journal_gaps_total', values: 0+1x30}
@@ -93,6 +95,7 @@ tests:
           - {labels: '{alertname="SkepNotRestorable"}', value: 1}
           - {labels: '{alertname="SkepBackupDamaged"}', value: 1}
           - {labels: '{alertname="SkepBackupUnverified"}', value: 1}
+          - {labels: '{alertname="SkepBackupUnrehearsed"}', value: 1}
           - {labels: '{alertname="SkepReplicasDiffer"}', value: 1}
           - {labels: '{alertname="SkepArchiveLag"}', value: 1}
           - {labels: '{alertname="SkepArchiveGap"}', value: 1}

@@ -84,6 +84,7 @@ pub fn schedule(schedule: &BackupSchedule) -> Value {
         ("nextBackupAt", schedule.next_ms),
         ("lastCompletedAt", schedule.last_completed_ms),
         ("everythingVerifiedSince", schedule.verified_ms),
+        ("lastRehearsedAt", schedule.rehearsed_ms),
     ] {
         put(&mut fields, name, &timestamp(at_ms));
     }

@@ -88,5 +88,6 @@ pub async fn count(indexes: &Indexes, time_ms: u64) -> Result<Dropped, Problem> 
         work: rows.into_values().take(LISTED_MAX).collect(),
         erased_instance_keys: keys.map(InstanceKey).collect(),
         is_incomplete: is_cut || indexes.incomplete.is_some_and(|it| it.is_noted()),
+        archived: None,
     })
 }

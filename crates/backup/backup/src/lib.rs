@@ -64,6 +64,7 @@ pub use format::manifest::{
     StoredFile, StoredIndex,
 };
 pub use format::marker::mark_failed;
+pub use format::rehearsal::{RehearsalRecord, Rehearsals};
 pub use format::scheduled::{ScheduledBackup, forget_scheduled, list_scheduled, note_scheduled};
 pub use format::store_owner::StoreOwner;
 pub use format::verification::{Verification, record_verification};

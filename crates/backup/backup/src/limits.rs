@@ -175,3 +175,8 @@ pub const CLOCK_JUMP_MS: u64 = 10_000;
 /// How much later the archive of one partition may begin than those of others, before something is
 /// missing.
 pub(crate) const ARCHIVE_LAG_MS_MAX: u64 = 60_000;
+
+/// Records of rehearsals that stay in the store: a year of daily ones.
+pub(crate) const REHEARSALS_KEPT: usize = 366;
+/// Those that are listed. An append-only store keeps all: ten years of hourly ones.
+pub(crate) const REHEARSALS_LISTED_MAX: usize = 100_000;

@@ -194,6 +194,11 @@ impl Places {
         incarnation_of(&self.data.join(KEPT).join(id))
     }
 
+    /// The folder in a data directory with what was there before a restore.
+    pub fn kept_in(data: &Path, id: &str) -> std::path::PathBuf {
+        data.join(KEPT).join(id)
+    }
+
     /// The recorded layout of what was there before a restore.
     ///
     /// # Errors

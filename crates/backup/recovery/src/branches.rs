@@ -1,7 +1,13 @@
 //! Where a timeline leaves the current one.
 
-use skep_backup::history::{History, Origin, Planner, Timeline};
+use std::path::Path;
+
+use skep_backup::RetryPolicy;
+use skep_backup::history::{History, Origin, Planner, Search, Timeline};
 use skep_backup::journal::Moment;
+use skep_blob::BlobStore;
+use skep_data_dir::read_store_owner;
+use skep_system::clock::now_ms;
 
 /// The last restore point that a timeline shares with the current one.
 pub(crate) fn branch_point<'a>(history: &'a History, side: &'a Timeline) -> Option<&'a Origin> {
@@ -24,17 +30,38 @@ pub(crate) fn branch_point<'a>(history: &'a History, side: &'a Timeline) -> Opti
 
 /// Until when a restore point shares its past with the current timeline; `None` if that is unknown.
 pub(crate) async fn shared_until_ms(planner: &mut Planner<'_>, point: &Moment) -> Option<u64> {
+    log_shared_until_ms(planner, point.timeline.as_deref(), point.time_ms).await
+}
+
+/// The same for the data that an in-place restore has replaced.
+pub async fn kept_shared_until_ms(store: &dyn BlobStore, kept: &Path) -> Option<u64> {
+    // A cluster that has never used the store, such as an empty one, is part of no timeline.
+    let Some(owner) = read_store_owner(kept) else {
+        return Some(0);
+    };
+    let search = Search::any(now_ms(), RetryPolicy::default());
+    let mut planner = Planner::open(store, search).await.ok()?;
+    let shared = log_shared_until_ms(&mut planner, Some(&owner.key), u64::MAX).await;
+    // The store has not recorded both timelines yet.
+    shared.filter(|time_ms| *time_ms < u64::MAX)
+}
+
+async fn log_shared_until_ms(
+    planner: &mut Planner<'_>,
+    log: Option<&str>,
+    time_ms: u64,
+) -> Option<u64> {
     let history = planner.recorded().history.across_rollbacks();
-    let own = point.timeline.as_ref().and_then(|log| history.last_of(log));
+    let own = log.and_then(|log| history.last_of(log));
     let Some((own, current)) = own.zip(history.current()) else {
-        return Some(point.time_ms);
+        return Some(time_ms);
     };
     if history.ancestry(own).last() != history.ancestry(current).last() {
         return Some(0);
     }
     let Some(origin) = branch_point(&history, own).filter(|_| own.log != current.log) else {
-        return Some(point.time_ms);
+        return Some(time_ms);
     };
     let branch = planner.branch_moment(origin).await.ok()??;
-    Some(branch.time_ms.min(point.time_ms))
+    Some(branch.time_ms.min(time_ms))
 }

@@ -2,9 +2,13 @@
 //!
 //! **Invariants**
 //! - One check runs at a time.
-//! - The list is not durable. A verification also records its finding in the store.
+//! - A rehearsal is recorded in the store before its end is shown. Of a verification, the store has
+//!   only the finding.
 
-use std::collections::{BTreeMap, VecDeque};
+mod schedule;
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,9 +20,9 @@ use skep_admin::{Backup, BackupState, Reply, RequestError};
 use skep_backup::history::Search;
 use skep_backup::journal::verify_archive;
 use skep_backup::{
-    BackupError, BackupId, Cancel, Finding, PartitionId, Progress, RetryPolicy, Sample,
-    condemn_damaged, find_restorable, read_backup, recheck_damaged, record_finding,
-    record_shared_damage, verify_backup,
+    BackupError, BackupId, Cancel, Finding, PartitionId, Progress, RehearsalRecord, Rehearsals,
+    RetryPolicy, Sample, condemn_damaged, find_restorable, read_backup, recheck_damaged,
+    record_finding, record_shared_damage, verify_backup,
 };
 use skep_backup_service::scheduler::figures::Shown;
 use skep_blob::BlobRef;
@@ -28,7 +32,7 @@ use skep_system::disk;
 use skep_system::memory::{BUDGET_BYTES_MIN, Budget};
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
-use tracing::{Instrument, info, info_span};
+use tracing::{Instrument, info, info_span, warn};
 
 use crate::planning::continuation;
 
@@ -79,7 +83,9 @@ pub struct Rehearsed {
 pub struct Checks {
     config: Arc<BrokerConfig>,
     /// Newest first, so only the first can be running.
-    recent: Arc<Mutex<VecDeque<Check>>>,
+    recent: Mutex<VecDeque<Check>>,
+    /// The store's newest records, as they were last read.
+    recorded: Mutex<Vec<RehearsalRecord>>,
     /// That of the latest check. Each needs its own, because a restore that fails sets it.
     cancel: Mutex<Cancel>,
     rehearse: Rehearse,
@@ -90,26 +96,60 @@ impl Checks {
     pub fn new(config: &BrokerConfig, rehearse: Rehearse) -> Checks {
         Checks {
             config: Arc::new(config.clone()),
-            recent: Arc::default(),
+            recent: Mutex::default(),
+            recorded: Mutex::default(),
             cancel: Mutex::default(),
             rehearse,
         }
     }
 
-    /// The recent checks, newest first.
+    /// Reads the store's records of rehearsals, which others may have added.
+    pub async fn refresh(&self, store: &BlobRef, shown: &Shown) -> Result<(), BackupError> {
+        let (known, retry) = (self.recorded.lock().clone(), RetryPolicy::default());
+        let all = Rehearsals::list(&**store, &retry).await?;
+        shown.set_rehearsed(Some(all.last_passed_ms().unwrap_or(0)));
+        let records = all.read(&**store, KEPT_MAX, &known, &retry).await?;
+        *self.recorded.lock() = records;
+        Ok(())
+    }
+
+    /// The last check of each kind for the backups that were checked recently, newest first.
     pub fn list(&self) -> Vec<Check> {
-        self.recent.lock().iter().cloned().collect()
+        let mut all = Vec::from(self.recent.lock().clone());
+        all.extend(self.recorded.lock().iter().map(|record| {
+            let outcome = if record.passed { Ok } else { Err };
+            Check {
+                backup_id: record.backup_id,
+                kind: Kind::Rehearsal,
+                started_ms: record.started_ms,
+                outcome: Some(outcome(record.detail.clone())),
+            }
+        }));
+        all.sort_by_key(|check| Reverse((check.outcome.is_none(), check.started_ms)));
+        let mut seen = BTreeSet::new();
+        all.retain(|check| seen.insert((check.backup_id, check.kind == Kind::Rehearsal)));
+        all
     }
 
     /// Starts a check, unless another is running.
     pub fn start(
-        &self,
+        self: &Arc<Self>,
         store: BlobRef,
         shown: Arc<Shown>,
         backup: &Backup,
         kind: Kind,
     ) -> Reply<Check> {
-        let (id, rehearse) = (completed(backup)?, self.rehearse);
+        self.begin(store, shown, completed(backup)?, kind)
+    }
+
+    fn begin(
+        self: &Arc<Self>,
+        store: BlobRef,
+        shown: Arc<Shown>,
+        id: BackupId,
+        kind: Kind,
+    ) -> Reply<Check> {
+        let (rehearse, blobs) = (self.rehearse, store.clone());
         let check = self.register(id, kind)?;
         let (config, cancel) = (Arc::clone(&self.config), Cancel::new());
         *self.cancel.lock() = cancel.clone();
@@ -125,7 +165,7 @@ impl Checks {
                         verification(&store, id).await?;
                         let done =
                             rehearse(&config, &store, id, Arc::new(NoProgress), cancel).await?;
-                        Ok(findings(&done))
+                        Ok(done.findings())
                     }
                 }
             };
@@ -134,7 +174,7 @@ impl Checks {
                 .block_on(work)
                 .map_err(|error| error.to_string())
         });
-        let recent = Arc::clone(&self.recent);
+        let (checks, started_ms) = (Arc::downgrade(self), check.started_ms);
         tokio::spawn(async move {
             let outcome = work.await.unwrap_or_else(|error| Err(error.to_string()));
             info!(
@@ -144,7 +184,18 @@ impl Checks {
                 "the check of a backup has ended"
             );
             shown.note_store_change();
-            if let Some(running) = recent.lock().front_mut() {
+            // The broker has stopped and cancelled it, which says nothing about the backup.
+            let Some(checks) = checks.upgrade() else {
+                return;
+            };
+            if kind == Kind::Rehearsal {
+                match record_rehearsal(&blobs, id, started_ms, outcome.clone()).await {
+                    Ok(()) if outcome.is_ok() => shown.set_rehearsed(Some(started_ms)),
+                    Ok(()) => {}
+                    Err(error) => warn!(%error, "the rehearsal cannot be recorded in the store"),
+                }
+            }
+            if let Some(running) = checks.recent.lock().front_mut() {
                 running.outcome = Some(outcome);
             }
         });
@@ -274,17 +325,36 @@ async fn verification(store: &BlobRef, id: BackupId) -> Outcome {
     ))
 }
 
-fn findings(done: &Rehearsed) -> String {
-    // Process ids are left out: the caller may not belong to their tenants.
-    let verdict = format!(
-        "Restored{} in {:.1} s, started in {:.1} s. Running instances: {}.",
-        done.continued_until_ms
-            .map_or("", |_| " with the log archive"),
-        done.restored_in.as_secs_f64(),
-        done.started_in.as_secs_f64(),
-        done.running.values().sum::<u64>(),
-    );
-    with_notes(&verdict, done.notes.iter())
+impl Rehearsed {
+    /// The result in a few sentences.
+    pub fn findings(&self) -> String {
+        // Process ids are left out: the reader may not belong to their tenants.
+        let verdict = format!(
+            "Restored{} in {:.1} s, started in {:.1} s. Running instances: {}.",
+            self.continued_until_ms
+                .map_or("", |_| " with the log archive"),
+            self.restored_in.as_secs_f64(),
+            self.started_in.as_secs_f64(),
+            self.running.values().sum::<u64>(),
+        );
+        with_notes(&verdict, self.notes.iter())
+    }
+}
+
+/// Records the findings of a rehearsal in the store, or why it failed.
+pub async fn record_rehearsal(
+    store: &BlobRef,
+    backup_id: BackupId,
+    started_ms: u64,
+    outcome: Result<String, String>,
+) -> Result<(), BackupError> {
+    let record = RehearsalRecord {
+        backup_id,
+        started_ms,
+        passed: outcome.is_ok(),
+        detail: outcome.unwrap_or_else(|reason| reason),
+    };
+    record.save(&**store, &RetryPolicy::default()).await
 }
 
 fn with_notes<'a>(verdict: &str, notes: impl Iterator<Item = &'a String>) -> String {

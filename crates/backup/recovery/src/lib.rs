@@ -1,6 +1,6 @@
 //! Rebuilds state from a backup store.
 
-mod branches;
+pub mod branches;
 pub mod checks;
 pub mod diverged;
 pub mod drill;

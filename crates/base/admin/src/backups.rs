@@ -159,6 +159,9 @@ pub struct BackupSchedule {
     pub deletes: bool,
     /// When the part of the stored backups was read back that was not read for the longest time.
     pub verified_ms: Option<u64>,
+    /// When the last rehearsal began that has passed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rehearsed_ms: Option<u64>,
     /// How many milliseconds of work the store lacks, with a continuous backup.
     pub behind_ms: Option<u64>,
 }

@@ -1,4 +1,4 @@
-//! Verifications and rehearsals of backups that a broker runs on request.
+//! Verifications and rehearsals of backups.
 
 use serde::{Deserialize, Serialize};
 

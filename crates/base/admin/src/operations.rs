@@ -120,7 +120,7 @@ operations! {
     Write delete_backup(DeleteBackup { id: crate::BackupId }) -> ();
     /// Starts a verification or rehearsal on this broker, which continues after the response.
     Write start_backup_check(StartBackupCheck { id: crate::BackupId, kind: checks::Kind }) -> checks::Check;
-    /// Lists this broker's recent verifications and rehearsals, newest first.
+    /// Lists this broker's recent verifications and the store's rehearsals, newest first.
     Read list_backup_checks(ListBackupChecks {}) -> Vec<checks::Check>;
     /// Gets the latest checkpoint and completed backup of each partition.
     Read get_backup_state(GetBackupState {}) -> backups::LatestCheckpoints;

@@ -52,10 +52,10 @@ pub struct RestoreCheck {
     /// What the operator should know before confirming.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
-    /// The work after this time, in epoch milliseconds, is dropped. An undo has none.
+    /// The work after this time, in epoch milliseconds, is dropped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dropped_after_ms: Option<u64>,
-    /// That work, if the search index could count it.
+    /// That work, if it could be counted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dropped: Option<Dropped>,
 }
@@ -70,6 +70,58 @@ pub struct Dropped {
     pub erased_instance_keys: Vec<InstanceKey>,
     /// Whether there is more, because a list was cut or history is still being restored.
     pub is_incomplete: bool,
+    /// Present if the counts come from the log archive, and not from a search index.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archived: Option<ArchivedWork>,
+}
+
+/// Dropped work that the backup store still has.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ArchivedWork {
+    /// The timeline that has it.
+    pub timeline: u32,
+    /// The root instances that have started, by ascending key.
+    pub instances: Vec<DroppedInstance>,
+    /// The messages that were published.
+    pub messages: Vec<DroppedMessage>,
+    /// Whether the lists lack some. They are empty unless the newest restore point is restored.
+    pub is_cut: bool,
+}
+
+/// A root instance that has started after the restore point.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DroppedInstance {
+    /// Its key.
+    pub process_instance_key: InstanceKey,
+    /// Its tenant.
+    pub tenant_id: String,
+    /// Its process.
+    pub process_definition_id: String,
+    /// Its business id.
+    pub business_id: Option<String>,
+    /// `ACTIVE`, `COMPLETED` or `TERMINATED`, at the end of the archive.
+    pub state: String,
+}
+
+impl DroppedInstance {
+    /// The state of an instance that can be restored.
+    pub const ACTIVE: &str = "ACTIVE";
+}
+
+/// A message that was published after the restore point.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DroppedMessage {
+    /// Its tenant.
+    pub tenant_id: String,
+    /// Its name.
+    pub name: String,
+    /// Its correlation key.
+    pub correlation_key: String,
+    /// Its id.
+    pub message_id: Option<String>,
 }
 
 /// What has happened to a process of a tenant since the restore point.

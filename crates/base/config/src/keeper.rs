@@ -15,6 +15,8 @@ pub struct KeeperConfig {
     pub cleanup_schedule: Option<Recurrence>,
     /// Within which time all stored backups are read back.
     pub verify_within: Option<Duration>,
+    /// When the restore of the latest backup is rehearsed.
+    pub rehearsal_schedule: Option<Recurrence>,
 }
 
 /// When something is done again and again.
@@ -65,6 +67,7 @@ impl KeeperConfig {
             retention: BackupRetention::from_source(source)?,
             cleanup_schedule: recurrence(source, &key("retention.cleanupSchedule"))?,
             verify_within: duration(source, &key("verifyWithin"))?,
+            rehearsal_schedule: recurrence(source, &key("rehearsalSchedule"))?,
         })
     }
 }

@@ -110,7 +110,7 @@ impl Broker {
     pub(crate) async fn start(
         config: BrokerConfig,
         environment: &Environment,
-        checks: Checks,
+        checks: Arc<Checks>,
     ) -> Result<Broker, BrokerError> {
         let network = &environment.network;
         let keeper = keeper_settings(&config)?;
@@ -147,7 +147,7 @@ impl Broker {
         let supervisor = scaling::supervisor(&shared, primary.receivers);
         let (host, requests) = Host::new(&supervisor, internal.is_some(), request_timeout(&config));
         let node = managed(&shared, store, &keeper, &metrics, in_place, host);
-        let (management, monitor) = management_api(&config, &node, environment, checks);
+        let (management, monitor) = management_api(&config, &node, environment, &checks);
         node.site.check_start().await?;
         supervisor.start().await;
         let disk_watch = start_disk_watch(&config, &data, &log, &router.local)?;
@@ -161,7 +161,7 @@ impl Broker {
         let api = (Api::clone(&management), counted);
         let (listening, apis) = serve(&config, network, api, monitor).await?;
         node.listening_since.get_or_init(tokio::time::Instant::now);
-        servers.extend(watch_site(&config, &node, &stopped));
+        servers.extend(watch_site(&config, &node, checks, &stopped));
         Ok(Broker {
             listening,
             local: Arc::clone(&shared.router.local),
@@ -412,7 +412,7 @@ fn management_api(
     config: &BrokerConfig,
     node: &Arc<ManagedNode>,
     environment: &Environment,
-    checks: Checks,
+    checks: &Arc<Checks>,
 ) -> (Arc<Api>, Arc<ProtectionMonitor>) {
     let monitor = ProtectionMonitor::new(&node.router, config.checks);
     let exposure = exposure(&config.management);
@@ -588,6 +588,7 @@ fn start_disk_watch(
 fn watch_site(
     config: &BrokerConfig,
     node: &Arc<ManagedNode>,
+    checks: Arc<Checks>,
     stopped: &watch::Receiver<bool>,
 ) -> Vec<JoinHandle<()>> {
     let (end, ended) = watch::channel(false);
@@ -595,7 +596,7 @@ fn watch_site(
         .store
         .clone()
         .filter(|_| node.site.superseded().now_or_never().is_none())
-        .map(|store| maintain_store(store, config, node, &ended));
+        .map(|store| maintain_store(store, config, (node, checks), &ended));
     let (node, stopped) = (Arc::clone(node), shutdown::requested(stopped.clone()));
     let watching = tokio::spawn(async move {
         let superseded = node.site.superseded().map(|()| end.send_replace(true));
@@ -613,7 +614,7 @@ fn watch_site(
 fn maintain_store(
     store: StoreOfBroker,
     config: &BrokerConfig,
-    node: &Arc<ManagedNode>,
+    (node, checks): (&Arc<ManagedNode>, Arc<Checks>),
     stopped: &watch::Receiver<bool>,
 ) -> [JoinHandle<()>; 5] {
     let kept = (&store.blobs, &node.keeper, &node.metrics.kept);
@@ -621,7 +622,7 @@ fn maintain_store(
 
     let collecting = collect_now_and_then(Arc::clone(node), store.blobs.clone(), stopped.clone());
     let allow_unencrypted = config.backup.allow_unencrypted;
-    let membership = Arc::clone(&node.membership);
+    let (membership, keeper) = (Arc::clone(&node.membership), Arc::clone(node));
     let (record, id, configured) = (
         Arc::clone(&node.record),
         config.node_id,
@@ -635,7 +636,8 @@ fn maintain_store(
         };
         // Backups do not wait for the check, so neither may their layout.
         let layouts = record_layouts(&store, id, configured, || record.layout_to_store());
-        join(checking, layouts).await;
+        let kept = (&store.blobs, &*keeper.keeper, &keeper.metrics.kept);
+        futures::join!(checking, layouts, checks.follow_schedule(&*keeper, kept));
     });
     let [looking, collecting] = [tokio::spawn(looking), tokio::spawn(collecting)];
     [keeping, reading, monitoring, looking, collecting]

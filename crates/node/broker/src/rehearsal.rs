@@ -211,11 +211,16 @@ pub async fn rehearse(
 }
 
 /// The checks of a running broker, which rehearses in the system's temporary directory.
-pub fn checks(config: &BrokerConfig) -> Checks {
-    Checks::new(config, |config, store, id, progress, cancel| {
-        let parent = std::env::temp_dir();
-        Box::pin(async move { Ok(rehearse(config, store, id, &parent, progress, cancel).await?) })
-    })
+pub fn checks(config: &BrokerConfig) -> Arc<Checks> {
+    Arc::new(Checks::new(
+        config,
+        |config, store, id, progress, cancel| {
+            let parent = std::env::temp_dir();
+            Box::pin(
+                async move { Ok(rehearse(config, store, id, &parent, progress, cancel).await?) },
+            )
+        },
+    ))
 }
 
 /// The configuration of a broker that has everything in a directory and reaches nobody.

@@ -11,13 +11,19 @@ use std::io::IsTerminal;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
+use skep_admin::Dropped;
 use skep_backup::{Cancel, PartitionId, Progress, RestoreError};
 use skep_backup_service::store::open_blob_store;
+use skep_blob::BlobRef;
 use skep_config::BrokerConfig;
 use skep_data_dir::{DataDirState, inspect_data_dir, is_drill_data, set_drill_data};
-use skep_recovery::restore::{LayoutSource, RestoreRequest, restore};
+use skep_recovery::diverged::archived_after;
+use skep_recovery::restore::{
+    LayoutSource, Outcome, RestoreRequest, Restored, WantedPoint, restore,
+};
 use tracing::{info, warn};
 
 use self::arguments::{OfflineArguments, Verb};
@@ -31,7 +37,11 @@ use crate::noun::Noun;
 use crate::{configuration, dev_folder, logging};
 
 /// A store that throttles or restarts is back within this time, and a failed restore starts over.
-const OUTAGE_PATIENCE: std::time::Duration = std::time::Duration::from_secs(180);
+const OUTAGE_PATIENCE: Duration = Duration::from_secs(180);
+/// How long a dry run reads the log archive to count the dropped work.
+const PREVIEW_COUNT_LIMIT: Duration = Duration::from_secs(60);
+/// The same for a restore, whose broker waits meanwhile.
+const COUNT_LIMIT: Duration = Duration::from_secs(5);
 
 /// Runs the selected operation.
 pub async fn run(target: &Target, noun: Noun<Verb, OfflineArguments>) -> Result<(), Failure> {
@@ -117,8 +127,52 @@ async fn restore_directory(
         defers_history: arguments.defer_history,
         restores_identity: arguments.restore_identity,
     };
-    let result = restore_configured(&configuration.read, choice, options).await?;
-    arguments.output.result(&result)
+    let config = &configuration.read;
+    let (restored, store) = restore_configured(config, choice, options).await?;
+    let limit = match restored.outcome {
+        Outcome::WouldDo { .. } => Some(PREVIEW_COUNT_LIMIT),
+        // Production goes on beside a drill, so nothing is dropped.
+        Outcome::Done if !config.is_drill => Some(COUNT_LIMIT),
+        _ => None,
+    };
+    let mut dropped = None;
+    if let Some(limit) = limit {
+        dropped = count_dropped(&store, (choice.wanted(), timeline), limit).await?;
+    }
+    match &dropped {
+        Some(dropped) if dropped.work.is_empty() => info!("{}", dropped::NOTHING_ARCHIVED),
+        Some(dropped) => {
+            let remedy = (!arguments.dry_run).then(|| dropped::remedy(dropped));
+            let text = dropped::text(dropped) + &remedy.unwrap_or_default();
+            arguments.output.print(format_args!("{text}"))?;
+        }
+        None => {}
+    }
+    arguments.output.result(&serde_json::json!({
+        "dryRun": arguments.dry_run,
+        "directory": config.data.directory.display().to_string(),
+        "backupId": restored.point.backup,
+        "notes": restored.notes,
+        "dropped": dropped,
+    }))
+}
+
+/// Counts the archived work after a restore point. The restore does not depend on it.
+async fn count_dropped(
+    store: &BlobRef,
+    point: (WantedPoint, Option<u32>),
+    limit: Duration,
+) -> Result<Option<Dropped>, Failure> {
+    let mut interrupts = Interrupts::listen()?;
+    let counted = tokio::select! {
+        counted = Box::pin(archived_after(store, point, limit)) => counted,
+        _ = interrupts.next() => return Ok(None),
+    };
+    let counted = counted.inspect_err(|error| {
+        let reason = crate::text::line(&error.to_string());
+        warn!("The work after the restore point cannot be counted: {reason}");
+    });
+    Ok(counted.ok())
 }
 
 /// The given source, unless the variable of `--configured-layout` is set.
@@ -181,13 +235,13 @@ impl Options<'_> {
     }
 }
 
-/// The same with a configuration that has been read, after logging has started. Returns the result
-/// for programs.
+/// The same with a configuration that has been read, after logging has started. Also returns the
+/// store that it has read.
 pub async fn restore_configured(
     config: &BrokerConfig,
     choice: RestoreChoice,
     options: Options<'_>,
-) -> Result<serde_json::Value, Failure> {
+) -> Result<(Restored, BlobRef), Failure> {
     let Some(store) = &config.backup.store else {
         return Err(Failure::new(
             Code::Usage,
@@ -241,12 +295,7 @@ pub async fn restore_configured(
         );
     }
     report::say(&restored, config, &request);
-    Ok(serde_json::json!({
-        "dryRun": dry_run,
-        "directory": config.data.directory.display().to_string(),
-        "backupId": restored.point.backup,
-        "notes": restored.notes,
-    }))
+    Ok((restored, store.clone()))
 }
 
 fn mark_for_drill(config: &BrokerConfig, is_new: bool, dry_run: bool) -> Result<(), Failure> {

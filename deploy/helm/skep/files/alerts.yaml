@@ -101,6 +101,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A part of the backups was not read back for two weeks"
+      - alert: SkepBackupUnrehearsed
+        expr: time() - max(skep_backup_rehearsed_timestamp_seconds) > 14 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "No rehearsal of a restore has passed for two weeks. Set rehearsalSchedule, or run 'skep backup rehearse latest'"
       - alert: SkepReplicasDiffer
         expr: increase(skep_backup_differing_replicas_total[1d]) > 0
         labels: {severity: critical}

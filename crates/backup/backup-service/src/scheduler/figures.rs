@@ -26,6 +26,8 @@ pub struct Shown {
     figures: Mutex<Option<Figures>>,
     /// When that part of the store was read back whose reading is the longest ago.
     read_at_ms: Mutex<Option<u64>>,
+    /// When the last rehearsal began that has passed; 0 if none has.
+    rehearsed_at_ms: Mutex<Option<u64>>,
     /// Unlike the figures, every broker has it.
     recovery: Mutex<Option<RecoveryStatus>>,
     /// Why the scheduler cannot take backups until an operator acts.
@@ -115,7 +117,17 @@ impl Shown {
         *self.read_at_ms.lock() = at_ms;
     }
 
-    /// The figures, and that time.
+    /// When the last rehearsal began that has passed; 0 if none has.
+    pub fn rehearsed(&self) -> Option<u64> {
+        *self.rehearsed_at_ms.lock()
+    }
+
+    /// Replaces the time of that rehearsal; `None` if this broker is not the keeper.
+    pub fn set_rehearsed(&self, at_ms: Option<u64>) {
+        *self.rehearsed_at_ms.lock() = at_ms;
+    }
+
+    /// The figures, and the time from which on everything has been read back.
     pub fn get(&self) -> (Option<Figures>, Option<u64>) {
         (*self.figures.lock(), *self.read_at_ms.lock())
     }

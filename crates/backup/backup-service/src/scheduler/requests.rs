@@ -2,7 +2,7 @@
 
 use skep_admin::{BackupSchedule, RequestError};
 use skep_backup::{
-    BackupError, BackupId, ReadBack, RetentionScope, RetryPolicy, ScheduledBackup,
+    BackupError, BackupId, ReadBack, Rehearsals, RetentionScope, RetryPolicy, ScheduledBackup,
     first_unreserved, forget_scheduled, list_scheduled, note_scheduled,
 };
 use skep_blob::BlobRef;
@@ -107,7 +107,11 @@ pub async fn report_schedule(
     now_ms: u64,
 ) -> Result<BackupSchedule, KeeperError> {
     let seen = see(cluster, store, settings).await?;
-    let read_back = ReadBack::load(&**store, &RetryPolicy::default()).await?;
+    let retry = RetryPolicy::default();
+    let (read_back, rehearsals) = futures::try_join!(
+        ReadBack::load(&**store, &retry),
+        Rehearsals::list(&**store, &retry)
+    )?;
     let schedule = settings.schedule.as_ref();
     Ok(BackupSchedule {
         next_ms: schedule.map(|schedule| seen.due(schedule, now_ms, &settings.zone)),
@@ -115,6 +119,7 @@ pub async fn report_schedule(
         failures: seen.failures(),
         deletes: store.deletes(),
         verified_ms: Some(read_back.since_ms()).filter(|since| *since > 0),
+        rehearsed_ms: rehearsals.last_passed_ms(),
         behind_ms: None,
     })
 }

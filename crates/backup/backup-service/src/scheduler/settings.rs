@@ -25,6 +25,8 @@ pub struct KeeperSettings {
     pub bases_take_api_ids: bool,
     /// Within which time everything stored is read back.
     pub verify_within: Option<Duration>,
+    /// When the restore of the latest backup is rehearsed.
+    pub rehearsals: Option<Schedule>,
     /// The time zone of the schedules, and of the days of the rules.
     pub zone: TimeZone,
 }
@@ -60,6 +62,10 @@ impl KeeperSettings {
             },
             continuous: backup.continuous.is_some(),
             verify_within: config.verify_within,
+            rehearsals: schedule(
+                "zeebe.broker.data.backup.rehearsalSchedule",
+                &config.rehearsal_schedule,
+            )?,
             bases_take_api_ids: backup.bases_take_api_ids,
             zone,
         })

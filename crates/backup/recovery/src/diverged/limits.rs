@@ -18,3 +18,11 @@ pub(super) const PASS_KEPT: Duration = Duration::from_secs(5 * 60);
 pub(super) const PASS_FRESH: Duration = Duration::from_secs(30);
 /// How long a request waits for a pass, and again for the index: well below the request timeout.
 pub(super) const WAIT: Duration = Duration::from_secs(2);
+/// Pairs of a tenant and a process whose dropped work is counted.
+pub(super) const COUNTED_ROWS_MAX: usize = 1_000;
+/// Bytes of the dropped instances and messages that are listed, which must fit into a node message.
+pub(super) const LISTED_BYTES_MAX: usize = 1 << 20;
+/// What each of them takes beside its texts.
+pub(super) const ENTRY_BYTES: usize = 200;
+/// Partitions whose archives are read in parallel for that; each holds one segment in memory.
+pub(super) const PARTITIONS_COUNTED_AT_ONCE: usize = 8;

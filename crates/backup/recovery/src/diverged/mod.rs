@@ -5,8 +5,10 @@
 //! - A broker runs and keeps one pass over the archive, which can outlast a request. It serves only
 //!   its own requester.
 
+mod dropped;
 mod limits;
 mod pass;
+mod tally;
 #[cfg(test)]
 mod tests;
 mod work;
@@ -24,6 +26,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout};
 
+pub use self::dropped::archived_after;
 use self::limits::{INSTANCES_MAX, PAGE_MAX, PASS_FRESH, PASS_KEPT, WAIT};
 use self::work::Work;
 use crate::instances::{Restorer, current_of};

@@ -54,6 +54,11 @@ pub(super) const PROPERTIES: &[Property] = &[
         "Within which time all stored backups are read back and checked, part by part; none to leave that to skep backup verify.",
     ),
     key(
+        "zeebe.broker.data.backup.rehearsalSchedule",
+        "none",
+        "When a broker rehearses the restore of the latest backup in its TMPDIR: an interval, a cron expression, or none.",
+    ),
+    key(
         "zeebe.broker.data.backup.uploadTimeout",
         "1h",
         "How long the upload of one partition may make no progress before its backup fails.",

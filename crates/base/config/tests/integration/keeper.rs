@@ -56,6 +56,16 @@ fn schedules_are_intervals_cron_expressions_or_none() {
 }
 
 #[test]
+fn rehearsals_are_scheduled_only_on_request() {
+    let name = "ZEEBE_BROKER_DATA_BACKUP_REHEARSALSCHEDULE";
+    assert_eq!(keeper("", &[]).unwrap().rehearsal_schedule, None);
+    let daily = keeper("", &[(name, "P1D")]).unwrap();
+    assert_eq!(daily.rehearsal_schedule, Some(Recurrence::Every(DAY)));
+    let error = keeper("", &[(name, "weekly")]).unwrap_err().to_string();
+    assert!(error.contains("rehearsalSchedule"), "{error}");
+}
+
+#[test]
 fn newer_zeebes_names_of_backup_keys_are_read() {
     let yaml = "camunda.data.primary-storage.backup:\n  store: FILESYSTEM\n  filesystem.base-path: /backups\n  schedule: PT15M\n  retention: {window: P7D, cleanup-schedule: P1D}\n";
     let given = source(yaml, &[]);

@@ -44,7 +44,7 @@ pub struct AdminService {
     generates_backup_ids: bool,
     is_continuous: bool,
     purges: Purges,
-    checks: Checks,
+    checks: Arc<Checks>,
     recovery: RecoveryCache,
 }
 
@@ -54,7 +54,7 @@ impl AdminService {
         node: &Arc<ManagedNode>,
         config: &BrokerConfig,
         request_timeout: Duration,
-        checks: Checks,
+        checks: &Arc<Checks>,
     ) -> AdminService {
         AdminService {
             node: Arc::clone(node),
@@ -62,7 +62,7 @@ impl AdminService {
             assess_timeout: request_timeout / 3 * 2,
             generates_backup_ids: config.backup.automatic_backups().is_some(),
             is_continuous: config.backup.continuous.is_some(),
-            checks,
+            checks: Arc::clone(checks),
             recovery: RecoveryCache::default(),
             purges: Purges {
                 is_test_mode: config.controls_clock,
@@ -154,6 +154,11 @@ impl Service for AdminService {
     }
 
     async fn list_backup_checks(&self, _: admin::ListBackupChecks) -> Reply<Vec<Check>> {
+        if let Ok(store) = self.node.store() {
+            // This broker's own checks are also shown while the store fails.
+            let reading = self.checks.refresh(store, &self.node.metrics.kept);
+            let _ = tokio::time::timeout(self.store_timeout, reading).await;
+        }
         Ok(self.checks.list())
     }
 
@@ -300,14 +305,14 @@ impl Service for AdminService {
             .node
             .in_place
             .check(
-                request.target,
+                request.target.clone(),
                 self.restores_identity(request.restore_identity),
             )
             .await?;
         // The store does not know of work that has not reached it.
         let status = self.node.metrics.kept.recovery().filter(|_| is_stored);
         check.notes.extend(status.and_then(|status| status.problem));
-        super::dropped_work::add(&self.node, &mut check).await;
+        super::dropped_work::add(&self.node, &request.target, &mut check).await;
         Ok(check)
     }
 

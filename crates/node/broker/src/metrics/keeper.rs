@@ -52,6 +52,11 @@ impl Collector for KeeperCollector {
                 read_at_ms.map(seconds),
             ),
             (
+                "skep_backup_rehearsed_timestamp_seconds",
+                "When the last rehearsal began that has passed, in seconds since 1970; 0 if none has",
+                self.0.rehearsed().map(seconds),
+            ),
+            (
                 "skep_backup_failures_in_a_row",
                 "Scheduled backups that have failed since the last one that has not",
                 figures.map(|one| i64::from(one.failures)),

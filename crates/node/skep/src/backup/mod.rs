@@ -84,8 +84,7 @@ pub async fn run(target: &Target, arguments: BackupArguments) -> Result<(), Fail
         BackupCommand::CheckStore => check_store::run(&source).await?,
         BackupCommand::Copy { id, to } => copy::run(&source, id, &to).await?,
         BackupCommand::Rehearse { id, directory } => {
-            let store = Store::open(&source).await?;
-            rehearse::run(&store, id, directory, source.json).await?;
+            rehearse::run(&source, id, directory).await?;
         }
         BackupCommand::Keys(arguments) => keys::run(&source, arguments).await?,
         BackupCommand::Find(arguments) => find::find(&source, arguments).await?,
@@ -124,7 +123,7 @@ async fn list(source: &BackupSource<'_>) -> Result<(), Failure> {
         output::print(format_args!("{}", report::list(reports, source.json)?))?;
         if let Some(schedule) = &schedule {
             let next = schedule::next(schedule, Timestamp::now());
-            output::print(format_args!("{next}"))?;
+            output::print(format_args!("{next}{}", schedule::rehearsed(schedule)))?;
         }
     }
     let recovery = recovery.filter(|recovery| recovery.is_ok() || listed.is_ok());

@@ -5,12 +5,14 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jiff::{SignedDuration, Timestamp};
-use skep_backup::{Cancel, PartitionId, Progress};
+use jiff::Timestamp;
+use skep_backup::{Cancel, PartitionId, Progress, RestoreError};
 use skep_broker::{RehearsalError, Rehearsed, rehearse};
+use skep_recovery::checks::record_rehearsal;
+use skep_system::clock::now_ms;
 
 use crate::backup::reference::BackupReference;
-use crate::backup::schedule::rough;
+use crate::backup::source::BackupSource;
 use crate::backup::store::Store;
 use crate::failure::{Code, Failure};
 use crate::interrupt::Interrupts;
@@ -24,13 +26,13 @@ impl Progress for Quiet {
     fn advance(&self, _: PartitionId, _: u64, _: u64) {}
 }
 
-/// Rehearses the restore of a backup and prints the result.
+/// Rehearses the restore of a backup, records the result in the store, and prints it.
 pub async fn run(
-    store: &Store,
+    source: &BackupSource<'_>,
     reference: BackupReference,
     directory: Option<PathBuf>,
-    json: bool,
 ) -> Result<(), Failure> {
+    let (store, writable) = Store::open_with_writer(source).await?;
     let id = store.find_completed(reference).await?;
     let parent = directory.unwrap_or_else(std::env::temp_dir);
     eprintln!(
@@ -38,7 +40,7 @@ pub async fn run(
         parent.display()
     );
     let (blobs, config) = store.parts();
-    let cancel = Cancel::new();
+    let (cancel, started_ms) = (Cancel::new(), now_ms());
     let mut interrupts = Interrupts::listen()?;
     let rehearsing = rehearse(config, blobs, id, &parent, Arc::new(Quiet), cancel.clone());
     let mut rehearsing = pin!(rehearsing);
@@ -50,13 +52,25 @@ pub async fn run(
             rehearsing.await
         }
     };
+    let outcome = match &rehearsed {
+        Ok(rehearsed) => Some(Ok(rehearsed.findings())),
+        Err(RehearsalError::Restore(RestoreError::Cancelled)) => None,
+        Err(error) => Some(Err(error.to_string())),
+    };
+    if let Some(outcome) = outcome
+        && let Err(error) = record_rehearsal(&writable, id, started_ms, outcome).await
+    {
+        eprintln!(
+            "warning: the rehearsal is not recorded, so the alert on its age does not know of it: {error}. Allow writing below rehearsals/"
+        );
+    }
     let rehearsed = rehearsed.map_err(|error| failure(&error))?;
     for note in &rehearsed.notes {
         eprintln!("note: {}", crate::text::line(note));
     }
-    let text = match json {
+    let text = match source.json {
         true => format!("{}\n", as_json(&rehearsed)),
-        false => lines(&rehearsed, Timestamp::now()),
+        false => lines(&rehearsed),
     };
     output::print(format_args!("{text}"))
 }
@@ -91,21 +105,20 @@ fn as_json(rehearsed: &Rehearsed) -> serde_json::Value {
     })
 }
 
-fn lines(rehearsed: &Rehearsed, now: Timestamp) -> String {
+fn lines(rehearsed: &Rehearsed) -> String {
     let id = rehearsed.backup;
-    let until = rehearsed.continued_until_ms;
-    let end = timestamp(until.unwrap_or(rehearsed.taken_at_ms));
-    let missing = now.duration_since(end).max(SignedDuration::ZERO);
-    let journal = match until {
-        Some(_) => " The log archive was applied.",
-        None => "",
+    // The age of a restore point is no loss: an idle cluster archives nothing.
+    let reach = match rehearsed.continued_until_ms.map(timestamp) {
+        Some(end) => format!("The log archive was applied up to {end}, the newest restore point."),
+        None => format!(
+            "It has the state of {}, without any later work.",
+            timestamp(rehearsed.taken_at_ms)
+        ),
     };
     let mut text = format!(
-        "Backup {id} can be restored: restored in {}, started in {}.\n\
-         What was done after {end} would be missing: the last {}.{journal}\n",
+        "Backup {id} can be restored: restored in {}, started in {}.\n{reach}\n",
         seconds(rehearsed.restored_in),
         seconds(rehearsed.started_in),
-        rough(missing)
     );
     let total: u64 = rehearsed.running.values().sum();
     text.push_str(&format!(
@@ -140,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rehearsal_says_what_would_be_missing() {
+    fn rehearsal_names_its_restore_point_and_claims_no_loss() {
         let running = (1..=7).map(|count| (format!("p{count}"), count));
         let rehearsed = Rehearsed {
             backup: BackupId::new(7),
@@ -152,20 +165,19 @@ mod tests {
             started_in: Duration::from_millis(300),
             notes: Vec::new(),
         };
-        let now = "2026-01-31T00:12:00Z".parse().unwrap();
         assert_eq!(
-            lines(&rehearsed, now),
+            lines(&rehearsed),
             "Backup 7 can be restored: restored in 1.2s, started in 0.3s.\n\
-             What was done after 2026-01-31T00:00:00Z would be missing: the last 12m 0s.\n\
+             It has the state of 2026-01-31T00:00:00Z, without any later work.\n\
              28 instances went on in 3 partitions: 7 of p7, 6 of p6, 5 of p5, 4 of p4, 3 of p3, and those of 2 other processes.\n"
         );
         let continued = Rehearsed {
             continued_until_ms: Some(1_769_818_310_000),
             ..rehearsed
         };
-        let told = lines(&continued, now);
+        let told = lines(&continued);
         assert!(
-            told.contains("00:11:50Z would be missing: the last 10s. The log archive was applied"),
+            told.contains("\nThe log archive was applied up to 2026-01-31T00:11:50Z, the newest restore point.\n"),
             "{told}"
         );
     }

@@ -16,6 +16,8 @@ pub struct Schedule {
     next_backup_at: Option<String>,
     /// How many scheduled backups have failed in a row.
     failures_in_a_row: u32,
+    /// When the last rehearsal began that has passed.
+    last_rehearsed_at: Option<String>,
 }
 
 /// The line for a broker's response; none if there is nothing to report.
@@ -61,6 +63,14 @@ pub fn next(schedule: &Schedule, now: Timestamp) -> String {
         ));
     }
     text
+}
+
+/// The line about the last rehearsal that has passed.
+pub fn rehearsed(schedule: &Schedule) -> String {
+    let at = schedule.last_rehearsed_at.as_deref().map(line);
+    at.map_or_else(String::new, |at| {
+        format!("\nThe last successful rehearsal began at {at}.\n")
+    })
 }
 
 /// Milliseconds as [`rough`] shows them, rounded up.

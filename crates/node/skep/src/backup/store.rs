@@ -62,6 +62,13 @@ impl Store {
         Store::at(&store, config)
     }
 
+    /// The same, and a handle for records, which a drill cannot write to either.
+    pub async fn open_with_writer(source: &BackupSource<'_>) -> Result<(Store, BlobRef), Failure> {
+        let (store, config) = Store::find(source, Proof::IfReachable).await?;
+        let writer = open_store(&store, maintenance(&config))?;
+        Ok((Store::at(&store, config)?, writer))
+    }
+
     /// The store with these settings, which the broker with this configuration uses.
     pub fn at(store: &BackupStoreConfig, config: BrokerConfig) -> Result<Store, Failure> {
         Ok(Store {

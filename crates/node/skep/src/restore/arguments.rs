@@ -131,7 +131,7 @@ pub struct OfflineArguments {
     /// newest ones in the store; variable ZEEBE_RESTORE_IDENTITY
     #[arg(long)]
     pub restore_identity: bool,
-    /// Print what would be done, without reading the content or changing anything
+    /// Print what would be done and count the work that it would drop, but change nothing
     #[arg(long)]
     pub dry_run: bool,
     #[command(flatten)]

@@ -184,6 +184,9 @@ impl Cluster {
             target(&preview.back_to),
             HumanBytes(kept_bytes),
         ))?;
+        if let Some(remedy) = preview.dropped.as_ref().map(super::dropped::remedy) {
+            self.arguments.output.print(format_args!("{remedy}"))?;
+        }
         let result =
             json!({"dryRun": false, "plan": preview, "restoreId": id, "previousBytes": kept_bytes});
         self.arguments.output.result(&result).map(|()| true)

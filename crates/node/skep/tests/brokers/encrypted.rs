@@ -104,9 +104,13 @@ fn a_released_store_is_restored_and_its_key_is_revoked() {
     let before = contents_below(&backups);
     let listed = place.skep(&["backup", "keys"]);
     place.skep(&["backup", "list", "--store"]);
-    place.skep(&["backup", "rehearse", "2"]);
     place.skep(&["restore"]);
     assert!(contents_below(&backups) == before && !backups.join(".staging").exists());
+    place.skep(&["backup", "rehearse", "2"]);
+    let mut after = contents_below(&backups);
+    let is_record = |path: &Path| path.iter().any(|part| part == "rehearsals");
+    assert_eq!(after.extract_if(.., |path, _| is_record(path)).count(), 1);
+    assert!(after == before);
 
     let mut broker = place.start();
     broker.line("random data key");

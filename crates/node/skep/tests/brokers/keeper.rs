@@ -130,3 +130,54 @@ fn a_broker_verifies_and_rehearses_a_backup_on_request() {
     check("rehearsal", "PASSED", "Running instances: 3.");
     assert_eq!(std::fs::read_dir(scratch.path()).unwrap().count(), 0);
 }
+
+fn rehearsed_at(place: &Place) -> Option<u64> {
+    let (_, metrics) = place.get("/actuator/prometheus");
+    let (_, rest) = metrics.split_once("\nskep_backup_rehearsed_timestamp_seconds ")?;
+    rest.lines().next()?.parse().ok()
+}
+
+#[test]
+fn all_rehearsals_are_recorded_and_outlast_a_restart() {
+    const SCHEDULE: &str = "ZEEBE_BROKER_DATA_BACKUP_REHEARSALSCHEDULE";
+    let mut place = Place::new(1);
+    let port = place.serve_rest();
+    let checks = || -> Vec<String> {
+        let all = request(port, "GET", "/v2/backups/checks", "").1;
+        let all: Vec<Value> = serde_json::from_str(&all).unwrap();
+        let text = |it: &Value| it.as_str().unwrap().to_owned();
+        let shown = |it: &Value| text(&it["backupId"]) + " " + &text(&it["state"]);
+        all.iter().map(shown).collect()
+    };
+    let broker = place.start();
+    deploy(&place);
+    place.take_backup(1);
+    until("none has passed", || rehearsed_at(&place) == Some(0));
+    broker.stop();
+
+    place.set(SCHEDULE, "0 0 0 29 2 *");
+    let broker = place.start();
+    until("the first one is due at once", || {
+        rehearsed_at(&place) > Some(0)
+    });
+    place.take_backup(2);
+    request(port, "POST", "/v2/backups/runtime/2/rehearsal", "");
+    until("it ends", || checks() == ["2 PASSED", "1 PASSED"]);
+    place.take_backup(3);
+    place.take_backup(4);
+    broker.stop();
+
+    let before = jiff::Timestamp::now().as_second().unsigned_abs();
+    place.skep(&["backup", "rehearse", "3"]);
+    place.fails(&["backup", "rehearse", "4", "--directory", "/dev/null"]);
+    let broker = place.start();
+    until("the metric has it", || rehearsed_at(&place) >= Some(before));
+    assert_eq!(checks(), ["4 FAILED", "3 PASSED", "2 PASSED", "1 PASSED"]);
+    let listed = place.skep(&["backup", "list"]);
+    assert!(listed.contains("last successful rehearsal"), "{listed}");
+    broker.stop();
+
+    place.set(SCHEDULE, "PT1S");
+    let _broker = place.start();
+    until("the latest is rehearsed", || checks()[0] == "4 PASSED");
+}

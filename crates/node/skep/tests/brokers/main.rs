@@ -33,6 +33,7 @@ mod defaults;
 mod deferred_history;
 mod deployment;
 mod dev;
+mod disaster;
 mod disk_full;
 mod distribution;
 mod documents;

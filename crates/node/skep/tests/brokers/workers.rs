@@ -1,5 +1,5 @@
 //! Runs the examples of the manual: the workers of `examples/workers` as docs/guides/clients.md
-//! shows them, the commands of docs/start.md, and the disaster recovery runbook.
+//! shows them, and the commands of docs/start.md.
 //!
 //! The first terminal runs the blocks marked `sh broker` until Ctrl-C, the second one those marked
 //! `sh tour`.
@@ -183,51 +183,6 @@ fn start_page_works() {
         "Completed 16 jobs of type pay-out",
     ] {
         assert!(printed.contains(expected), "{expected}:\n{printed}");
-    }
-}
-
-#[test]
-fn runbook_recovers_a_lost_cluster_on_a_new_timeline() {
-    let page = repository().join("docs/guides/backup/disaster-recovery.md");
-    let page = std::fs::read_to_string(page).unwrap();
-    let blocks = page.split("```sh\n").skip(1);
-    let commands: String = blocks
-        .map(|block| block.split_once("```").unwrap().0)
-        .collect();
-
-    let mut place = Place::new(2);
-    find_program(&mut place);
-    let broker = place.start();
-    let model = repository().join("examples/order.bpmn");
-    place.skep(&["deploy", model.to_str().unwrap()]);
-    place.skep(&["start", "order", "--count", "3"]);
-    place.take_backup(1);
-    place.take_backup(2);
-    assert_eq!(broker.stop(), Some(0));
-    std::fs::remove_dir_all(place.data()).unwrap();
-    let drawn = place.skep(&["backup", "timeline"]);
-    assert!(drawn.contains("backup 2, latest"), "{drawn}");
-
-    let mut shell = place.command("bash");
-    shell.env("ZEEBE_RESTORE_FROM_BACKUP_ID", "1");
-    let output = shell.args(["-euc", &commands]).output().unwrap();
-    assert!(output.status.success(), "{}", text_of(&output));
-    let _restored = place.start();
-    let worked = place.skep(&["work", "payment", "--max", "3"]);
-    assert!(worked.contains("Completed 3 jobs"), "{worked}");
-    place.skep(&["backup", "take", "--wait"]);
-    let drawn = place.skep(&["backup", "timeline"]);
-    for expected in [
-        "restore, from timeline 1",
-        "backup 2, abandoned",
-        "Current RPO",
-    ] {
-        assert!(drawn.contains(expected), "{drawn}");
-    }
-    for command in [&["backup", "list"][..], &["backup", "list", "--store"]] {
-        let listed = place.skep(command);
-        let marked = listed.lines().filter(|line| line.ends_with("ABANDONED"));
-        assert!(marked.map(|line| &line[..2]).eq(["2 "]), "{listed}");
     }
 }
 

@@ -179,6 +179,7 @@ impl Test {
             continuous: false,
             bases_take_api_ids: false,
             verify_within: None,
+            rehearsals: None,
             zone: TimeZone::UTC,
         };
         Test::new(settings)

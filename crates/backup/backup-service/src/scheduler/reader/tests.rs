@@ -150,6 +150,7 @@ async fn damaged() -> Reader<Scripted> {
         continuous: false,
         bases_take_api_ids: false,
         verify_within: Some(Duration::from_secs(3600)),
+        rehearsals: None,
         zone: TimeZone::UTC,
     };
     Reader {
