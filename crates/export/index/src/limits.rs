@@ -26,9 +26,6 @@ pub const HEADROOM_BYTES: u64 = 20 << 30;
 /// One in so many bytes of a full index may be dead: fewer would cost too many merges.
 pub const DEAD_SHARE: u64 = 10;
 
-/// Rounds of retention, an hour, for which history keeps its size when something else fills the disk.
-pub const GRACE_ROUNDS: u32 = 60;
-
 /// Rows that retention samples, which gives sizes to about a thousandth of the index.
 pub const SAMPLES: usize = 1_024;
 

@@ -1,4 +1,4 @@
-//! Keeps an index within its capacity, and says beforehand what that will cost.
+//! Keeps an index within its configured limit, and says beforehand when its capacity is too small.
 
 use std::time::{Duration, Instant};
 
@@ -9,7 +9,7 @@ use super::sample::{Sample, draw};
 use super::truncate::truncate_large;
 use super::{Capacity, Needs, before, expire_some, view};
 use crate::IndexError;
-use crate::limits::{DEAD_SHARE, GRACE_ROUNDS, SAMPLES, TRUNCATION_REPORTED};
+use crate::limits::{DEAD_SHARE, SAMPLES, TRUNCATION_REPORTED};
 use crate::snapshot::LivePart;
 use crate::storage::Shared;
 
@@ -43,8 +43,6 @@ pub struct Usage {
     /// Known once half of them are in use.
     pub shortfall: Option<Shortfall>,
     truncated: Option<(i64, Instant)>,
-    /// The live bytes when the disk became too small, and the rounds since then.
-    grace: Option<(u64, u32)>,
 }
 
 impl Usage {
@@ -52,14 +50,6 @@ impl Usage {
     pub fn truncated(&self) -> Option<i64> {
         let (root, at) = self.truncated?;
         (at.elapsed() < TRUNCATION_REPORTED).then_some(root)
-    }
-
-    /// The live bytes that may stay in this round. A file that fills the disk for a while must not
-    /// erase the history, so at first the index only stops growing.
-    fn allowance(&mut self, bytes: u64, room: u64) -> u64 {
-        let (kept, rounds) = self.grace.unwrap_or((bytes, 0));
-        self.grace = (bytes > room && rounds < GRACE_ROUNDS).then_some((kept, rounds + 1));
-        self.grace.map_or(room, |(kept, _)| kept.max(room))
     }
 }
 
@@ -103,16 +93,13 @@ fn note_shortfall(
     });
 }
 
-/// Deletes what exceeds the capacity: first the steps of very large instances, then the oldest history.
+/// Deletes what exceeds the capacity: the steps of very large instances, and then, only if the
+/// operator has set a size limit, the oldest history.
 pub fn fit(shared: &Shared, capacity: &Capacity, now: i64) -> Result<(), IndexError> {
     let settings = &shared.settings;
     shared.lock().usage.capacity = Some(capacity.bytes(settings));
     let room = room(shared, capacity);
     let (mut bytes, mut samples) = survey(shared, room)?;
-    let allowed = match settings.resources {
-        Some(_) => shared.lock().usage.allowance(bytes, room),
-        None => room,
-    };
     let truncated = match bytes > room {
         true => truncate_large(shared, &samples)?,
         false => Vec::new(),
@@ -125,10 +112,10 @@ pub fn fit(shared: &Shared, capacity: &Capacity, now: i64) -> Result<(), IndexEr
     let is_other = |it: &&Sample| it.root.is_none_or(|root| !truncated.contains(&root));
     let others = samples.iter().filter(is_other);
     let part = others.clone().count() as f64 / SAMPLES as f64;
-    let share = allowed as f64 * REMAINING / bytes as f64;
+    let share = room as f64 * REMAINING / bytes as f64;
     let surplus = ((part - share) * SAMPLES as f64).ceil() as usize;
     let end = others.filter_map(|it| it.end).take(surplus).last();
-    let end = end.filter(|_| part * bytes as f64 > allowed as f64);
+    let end = end.filter(|_| settings.resources.is_none() && part * bytes as f64 > room as f64);
     note_shortfall(shared, capacity, (bytes, &samples), now, end.is_some());
     if let Some(end) = end {
         warn!(directory = %shared.directory.display(), ended_until_ms = end, "the index is full; deleting the oldest history that no exporter holds");

@@ -14,7 +14,7 @@ use skep_system::disk::Space;
 use skep_system::memory::Budget;
 
 use super::new;
-use crate::limits::{GRACE_ROUNDS, KEPT_STEPS};
+use crate::limits::KEPT_STEPS;
 use crate::retention::{Capacity, assess, expire, fit};
 use crate::{Resources, RetentionRule, Rows, Settings, Storage, Usage};
 
@@ -124,15 +124,13 @@ fn waiting_instances_leave_the_history_while_the_disk_has_room() {
     world
         .storage
         .change(|rows| (LOOP..LOOP + 500).for_each(|key| instance(rows, key, key, None)));
-    for _ in 0..=GRACE_ROUNDS {
-        world.round();
-    }
+    world.round();
     assert_eq!(world.hours_left(), 2);
 }
 
 #[test]
 fn a_shortfall_is_announced_with_the_age_that_will_be_left() {
-    let mut world = World::new(|_| {});
+    let mut world = World::new(|it| (it.resources, it.retention.bytes) = (None, 800_000));
     let shortfalls = Vec::from_iter((0..20).map(|_| world.work(2).shortfall));
     assert_eq!(shortfalls[..10], [None; 10]);
     let announced = shortfalls[19].unwrap();
@@ -209,18 +207,15 @@ fn history_with_a_short_period_is_no_shortfall() {
 }
 
 #[test]
-fn another_file_displaces_history_only_after_an_hour() {
+fn a_full_disk_is_reported_and_deletes_no_history() {
     let mut world = World::new(|_| {});
     world.work(25);
-    for other_bytes in [700_000, 0, 700_000] {
-        world.other_bytes = other_bytes;
-        for _ in 0..GRACE_ROUNDS {
-            assert_eq!(world.round().shortfall.is_some(), other_bytes > 0);
-        }
-        assert_eq!(world.hours_left(), 25);
+    world.other_bytes = 600_000;
+    for _ in 0..100 {
+        assert!(world.round().shortfall.is_some_and(|it| !it.has_begun));
     }
-    world.round();
-    assert!((5..10).contains(&world.hours_left()));
+    world.work(2);
+    assert_eq!(world.hours_left(), 27);
 }
 
 fn former_value(rows: &mut Rows, key: i64) {

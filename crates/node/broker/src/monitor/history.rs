@@ -73,8 +73,12 @@ fn shortfall(indexes: &[Usage]) -> Option<String> {
         need("a zeebe.memory.budget", |it| it.memory),
     ];
     let needs = Vec::from_iter(needs.into_iter().flatten()).join(" and ");
+    let effect = match all().any(|it| it.needs.limit.is_some()) {
+        true => format!("History {verb} deleted before its minimum age"),
+        false => "History outgrows the broker, which refuses new work once its disk is full".into(),
+    };
     Some(format!(
-        "History {verb} deleted before its minimum age: at the recent rate, the index has room for {age}. The full retention period needs {needs}"
+        "{effect}: at the recent rate, the index has room for {age}. The full retention period needs {needs}"
     ))
 }
 
