@@ -273,7 +273,7 @@ zeebe:
       retention:
         # How long ended process instances can be found, such as 365d or 30min; none for no limit. Camunda's retention settings are read too.
         minimumAge: 30d
-        # Size of the index, such as 50GB, above which the oldest ended process instances are removed earlier. If not given, the free disk space decides.
+        # Size of the index, such as 50GB, above which the oldest ended process instances are removed earlier. If not given, none is removed earlier.
         maximumSize:
         # Processes whose ended instances are kept for another time, such as order=7d,order:withoutIncident=1h,*:withoutIncident=1d.
         rules:
@@ -281,7 +281,7 @@ zeebe:
       hiddenVariables:
       # Whether backups have the index. Without it, searches after a restore find nothing that had ended before.
       backup: true
-      # Gives up history that a restore or a running broker cannot get from the backup store. Remove it afterwards.
+      # Gives up history that a restore or a running broker cannot get from another replica or the backup store. Remove it afterwards.
       discardMissingHistory: false
     documents:
       # Document directory of an earlier release, which is imported. If not given, documents below the data directory of a single broker.

@@ -5,11 +5,12 @@
 
 pub mod monitor;
 
+use futures::TryStreamExt as _;
 use skep_admin::{ArchiveProgress, RecoveryStatus};
 use skep_backup::history::{Coverage, Planner, Recorded, Search};
 use skep_backup::testkit::Bug;
 use skep_backup::{BackupId, BackupState, RestoreError, RetryPolicy};
-use skep_blob::{BlobStore, hidden_backups};
+use skep_blob::{BlobStore, CHUNKS, hidden_backups};
 
 /// Age at which a base backup is replaced: a long archive is slow to restore.
 pub(crate) const BASE_AGE_MS_MAX: u64 = 24 * 60 * 60 * 1000;
@@ -46,11 +47,32 @@ pub async fn assess(store: &dyn BlobStore, present: &Present) -> RecoveryStatus 
                 None => Ok(None),
             }
         };
-        let (coverage, hidden, ()) =
-            tokio::join!(biased; coverage, hidden_backups(store), recorded.cache(store));
+        let mut chunks = store.list(CHUNKS);
+        let (coverage, hidden, chunk, ()) = tokio::join!(
+            biased;
+            coverage,
+            hidden_backups(store),
+            chunks.try_next(),
+            recorded.cache(store)
+        );
         let mut status = judge(&planner, coverage?.as_ref(), present);
         let own = status.timeline.and(recorded.history.current());
         status.timeline_began_ms = own.map_or(0, |own| own.began_ms);
+        // Losses of single chunks are left to scrubbing.
+        if let Some(base) = status.base_backup_id
+            && chunk?.is_none()
+        {
+            status = RecoveryStatus {
+                continuous: status.continuous,
+                timeline: status.timeline,
+                timeline_began_ms: status.timeline_began_ms,
+                needs_backup: true,
+                problem: Some(format!(
+                    "The backup store has lost all chunks, so backup {base} cannot be restored. Take a new backup, and make sure that no rule of the bucket deletes objects"
+                )),
+                ..RecoveryStatus::default()
+            };
+        }
         if status.restorable
             && let Some(hidden) = hidden?
         {
@@ -215,7 +237,10 @@ fn lacks_index(recorded: &Recorded, coverage: &Coverage) -> bool {
         .backups
         .iter()
         .find(|it| it.backup_id == coverage.base);
-    base.is_some_and(|it| it.details.iter().any(|one| one.index_bytes.is_none()))
+    base.is_some_and(|it| {
+        it.verified.is_some_and(|verified| verified.index_damaged)
+            || it.details.iter().any(|one| one.index_bytes.is_none())
+    })
 }
 
 /// The problem of a latest backup that is damaged, and its command.

@@ -18,6 +18,14 @@ pub enum BackupError {
     /// The partition's content cannot be read.
     #[error(transparent)]
     Content(#[from] ContentError),
+    /// The partition's index cannot be read, or is not available at the checkpoint.
+    #[error(
+        "the history cannot be backed up: {detail}. Take a new backup when 'skep status' shows no condition of the index. If the history is lost for good, restart the broker with zeebe.broker.index.discardMissingHistory=true; for backups without history, set zeebe.broker.index.backup=false"
+    )]
+    Index {
+        /// The reason.
+        detail: String,
+    },
     /// A chunk cannot be encoded or is damaged.
     #[error("chunk {path}: {source}")]
     Chunk {

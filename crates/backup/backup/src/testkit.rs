@@ -48,6 +48,14 @@ pub enum Bug {
     ArchiveNotCompared,
     /// A cluster takes the store without asking whether its owner is running.
     OwnerNotProbed,
+    /// A broker gives its history up if the backup store does not answer.
+    OutageCostsHistory,
+    /// A damaged index begins anew at once.
+    DamageCostsHistory,
+    /// A replica without an index does not wait for the absent one that has it.
+    AbsentNotAwaited,
+    /// A broker forgets the history that a restore has deferred.
+    DeferredForgotten,
 }
 
 thread_local! {

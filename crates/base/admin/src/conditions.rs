@@ -120,23 +120,21 @@ kinds! {
     IndexBehind, "INDEX_BEHIND", Warning,
         "Check the index's disk and the broker's log, or add CPUs.";
     IndexFailing, "INDEX_FAILING", Warning,
-        "Check the index's volume and its free space, or start the replica whose index it awaits. It tries again by itself; searches lack new work meanwhile.";
+        "Check the index's volume and its free space, or start the replica whose index it awaits. It tries again by itself; meanwhile searches lack new work, and backups need another replica.";
     HistoryShort, "HISTORY_SHORT", Warning,
-        "Provide that, or lower zeebe.broker.index.retention.minimumAge. The PostgreSQL and OpenSearch exporters can keep a longer history.";
+        "Provide that, or keep less history: lower zeebe.broker.index.retention.minimumAge, or set its maximumSize. The PostgreSQL and OpenSearch exporters can keep a longer history.";
     ErasureDelayed, "ERASURE_DELAYED", Notice,
         "Remove that obstacle. Replacing the broker, or a restore of a newer backup, also gives it new files.";
     HistoryTruncated, "HISTORY_TRUNCATED", Notice,
         "Check that instance for a loop. Its execution and its current variables are not affected.";
-    HistoryNotBackedUp, "HISTORY_NOT_BACKED_UP", Notice,
-        "Take another backup. The log of the partition's leader has the reason.";
     HistoryRestoring, "HISTORY_RESTORING", Notice,
         "Wait. Meanwhile, searches say that they are incomplete; deletions and the PostgreSQL exporter wait.";
     HistoryMissing, "HISTORY_MISSING", Warning,
-        "Remove that cause, or repair the backup; deletions and the PostgreSQL exporter wait. To give up what no backup has, restart with zeebe.broker.index.discardMissingHistory=true.";
+        "Remove that cause, or repair the backup; backups fail, and deletions and the PostgreSQL exporter wait. To give up what no backup has, restart with zeebe.broker.index.discardMissingHistory=true.";
     HistoryTransfer, "HISTORY_TRANSFER", Notice,
         "Keep the other replicas running, and their volumes. They answer searches meanwhile.";
     HistoryLost, "HISTORY_LOST", Notice,
-        "If another replica of that partition reports neither this nor HISTORY_TRANSFER, stop this broker and delete the partition's folder in its index directory. Otherwise only earlier backups have that history; on a standby, see 'skep standby status'.";
+        "Start any absent replica that has that history; it is then fetched. Otherwise only earlier backups have it; on a standby, see 'skep standby status'.";
     ArchiveBehind, "ARCHIVE_BEHIND", Warning,
         "Check the backup store's latency and bandwidth, or offer less new work.";
     ChannelBehind, "CHANNEL_BEHIND", Warning,

@@ -32,8 +32,8 @@ pub struct RecoveryStatus {
     /// Whether new work cannot reach the store. Only the assessing broker knows it.
     #[serde(skip)]
     pub has_stopped: bool,
-    /// Whether a partition has no index in the base backup. Only the assessing broker knows it.
-    #[serde(skip)]
+    /// Whether the index of a partition is absent from the base backup, or damaged there.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_index: bool,
     /// When the timeline began, in epoch milliseconds; 0 if unknown. Only the assessing broker
     /// knows it.

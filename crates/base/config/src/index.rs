@@ -13,8 +13,7 @@ pub struct IndexConfig {
     pub directory: PathBuf,
     /// Age at which ended process instances are removed.
     pub age: Duration,
-    /// Bytes above which the oldest ended process instances are removed; `None` for 10 GiB, or a
-    /// tenth of a smaller disk.
+    /// Bytes above which the oldest ended process instances are removed; `None` for no limit.
     pub bytes: Option<u64>,
     /// Earlier ages for some process instances.
     pub rules: Vec<RetentionRule>,

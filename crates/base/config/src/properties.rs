@@ -381,7 +381,7 @@ const AFTER_BACKUPS: &[Property] = &[
     key(
         "zeebe.broker.index.retention.maximumSize",
         "",
-        "Size of the index, such as 50GB, above which the oldest ended process instances are removed earlier. If not given, the free disk space decides.",
+        "Size of the index, such as 50GB, above which the oldest ended process instances are removed earlier. If not given, none is removed earlier.",
     ),
     list(key(
         "zeebe.broker.index.retention.rules",
@@ -401,7 +401,7 @@ const AFTER_BACKUPS: &[Property] = &[
     key(
         "zeebe.broker.index.discardMissingHistory",
         "false",
-        "Gives up history that a restore or a running broker cannot get from the backup store. Remove it afterwards.",
+        "Gives up history that a restore or a running broker cannot get from another replica or the backup store. Remove it afterwards.",
     ),
     key(
         "zeebe.broker.documents.directory",

@@ -118,7 +118,7 @@ impl PositionFile {
     }
 
     /// Whether it had content that could not be read.
-    pub(crate) const fn is_damaged(&self) -> bool {
+    pub const fn is_damaged(&self) -> bool {
         self.is_damaged
     }
 

@@ -466,20 +466,6 @@ impl Node for ManagedNode {
             .partitions
             .iter()
             .find_map(|one| one.counters.metrics.get()?.loss_problem(one.id, now_ms()));
-        let has_indexes = self
-            .router
-            .local
-            .role
-            .indexes()
-            .is_some_and(|it| it.are_backed_up());
-        let partial = self
-            .metrics
-            .kept
-            .recovery()
-            .filter(|it| it.lacks_index && has_indexes);
-        let partial = partial.and_then(|it| it.base_backup_id).map(|id| {
-            format!("Backup {id} lacks an index, so a restore would lose ended instances")
-        });
         [
             self.membership.conditions(),
             Kind::Backup.each(ownership.into_iter().chain(store.filter(|_| !is_isolated))),
@@ -490,7 +476,6 @@ impl Node for ManagedNode {
                 "Backups have stopped: new work does not reach the backup store".to_owned()
             })),
             Kind::NoConditionalWrites.each(limitation),
-            Kind::HistoryNotBackedUp.each(partial),
             Kind::Site.each(
                 refusal
                     .into_iter()

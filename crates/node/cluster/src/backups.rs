@@ -156,17 +156,10 @@ impl Upload {
     async fn run(self: Arc<Self>) -> Result<(), String> {
         let partition = self.backup.partition.0;
         let running = self.settings.metrics.begin(partition, TAKE);
-        let agreement = Agreement::new(
-            Arc::clone(&self) as Arc<dyn Replicas>,
-            self.router.own,
-            self.replicas.clone(),
-            self.storers(),
-            self.settings.limits.timeout + NOTE_TIMEOUT,
-        );
         let result = tokio::select! {
             biased;
             () = self.cancel.cancelled() => Err(CANCELLED.to_owned()),
-            result = agreement.reach() => result,
+            result = self.agree() => result,
         };
         running.end(result.is_ok());
         if let Err(failure) = &result {
@@ -178,6 +171,31 @@ impl Upload {
             );
         }
         result
+    }
+
+    async fn agree(self: &Arc<Self>) -> Result<(), String> {
+        let reach = async |storers| {
+            let agreement = Agreement::new(
+                Arc::clone(self) as Arc<dyn Replicas>,
+                self.router.own,
+                self.replicas.clone(),
+                storers,
+                self.settings.limits.timeout + NOTE_TIMEOUT,
+            );
+            agreement.reach().await
+        };
+        let first = self.storers();
+        let Err(failure) = reach(first.clone()).await else {
+            return Ok(());
+        };
+        // The leader's upload may have found that its index is damaged.
+        let mut others = self.storers();
+        others.retain(|node| !first.contains(node));
+        if others.is_empty() || !self.leads() {
+            return Err(failure);
+        }
+        let reached = reach(others).await;
+        reached.map_err(|other| format!("{failure}. The other replicas have failed too: {other}"))
     }
 
     /// Asks the added partitions for the checkpoint. The broker that was asked for the backup may
@@ -208,7 +226,7 @@ impl Upload {
         let own = self.router.own;
         let followers = self.replicas.iter().filter(|node| **node != own);
         match self.settings.upload_from {
-            UploadFrom::Leader if !self.parts.awaits_index() => vec![own],
+            UploadFrom::Leader if !self.parts.lacks_index(&self.backup) => vec![own],
             UploadFrom::Leader | UploadFrom::Follower => followers.chain([&own]).copied().collect(),
         }
     }

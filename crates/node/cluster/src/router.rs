@@ -586,7 +586,8 @@ impl Router {
         }
     }
 
-    /// Asks one replica after another. One that is being upgraded may not know the question yet.
+    /// Asks one replica after another. One that is being upgraded may not know the question yet,
+    /// and one that is restoring its history answers only if no other has all of it.
     async fn search(
         &self,
         partition: PartitionId,
@@ -594,8 +595,10 @@ impl Router {
     ) -> Result<Answer, QueryError> {
         let reason = format!("no replica of partition {partition} is known");
         let mut obstacle = QueryError::Unavailable(reason);
+        let mut incomplete = None;
         for node in self.nodes_with(partition) {
             match self.search_on(node, partition, question).await {
+                Ok(answer @ Answer::Incomplete(_)) => incomplete = incomplete.or(Some(answer)),
                 // Others might know more, or have an index.
                 Err(error @ (QueryError::Unavailable(_) | QueryError::Disabled)) => {
                     obstacle = error
@@ -603,7 +606,7 @@ impl Router {
                 answered => return answered,
             }
         }
-        Err(obstacle)
+        incomplete.ok_or(obstacle)
     }
 }
 

@@ -7,7 +7,7 @@
 //! - An index has a low priority, and holds at most its share of the log. Its lag slows the admission
 //!   of new work; one that has stopped and is further behind is rebuilt.
 //! - A fault stops one index and nothing else. It is replaced by that of another replica, else by
-//!   one from the backup store, and only then begins anew with the partition's state.
+//!   one from the backup store. It gives up history only at the operator's request.
 //! - Questions run on a few threads of their own; when too many wait, further ones are refused.
 
 pub mod backlog;
@@ -235,8 +235,9 @@ impl Indexes {
             is_added: (data.restored().and_then(|marker| marker.message_partitions))
                 .is_some_and(|spread| partition.0 > spread),
             others: Arc::clone(&others),
-            archive: archive.filter(|_| !self.config.discards_missing),
+            archive,
             is_of_others: AtomicBool::new(false),
+            archive_asked: Mutex::default(),
             restoring: Restoring {
                 partition: skep_backup::PartitionId(partition.0),
                 directory: self.of_partition(partition),
@@ -351,8 +352,8 @@ impl Indexes {
             return reached.map(Answer::Reached).ok_or_else(unavailable);
         }
         let (shown, backlog) = self.of(id).ok_or_else(unavailable)?;
-        if shown.is_receiving() {
-            // The replica that sends it answers instead.
+        if shown.is_receiving() || shown.is_asking() && shown.failure().is_some() {
+            // A replica that has the index answers instead.
             return Err(unavailable());
         }
         let told = Position(partition.position.load(Ordering::Acquire));

@@ -186,8 +186,8 @@ impl Seen {
         may_go_on && self.latest.lowest < Some(id)
     }
 
-    /// Defers a base backup while the latest backup runs: that may become the base, and a newer one
-    /// would make it skip the index.
+    /// Defers a base backup while the latest backup runs: that may become the base, and newer ones
+    /// would cancel it.
     pub fn after_running(&self, due_ms: u64, now_ms: u64) -> u64 {
         let is_running = self.backups.iter().any(|one| {
             one.state == BackupState::InProgress && Some(one.backup_id) == self.latest.highest

@@ -4,8 +4,7 @@
 //! one pair. Its key begins with the file's id. So a piece that the last backup has is neither read
 //! nor sent again, and everything that keeps chunks safe holds for these, too.
 //!
-//! **Invariant**: the state's backup never depends on them. If they cannot be read or stored, the
-//! manifest goes without them.
+//! **Invariant**: if they cannot be read or stored, the upload fails.
 
 use std::fmt;
 use std::fs::File;
@@ -16,7 +15,7 @@ use std::sync::{Arc, OnceLock};
 use skep_governor::read_in_pieces;
 
 use crate::chunk::{ChunkBuilder, ChunkInfo, EncodedChunk};
-use crate::content::ContentError;
+use crate::error::BackupError;
 use crate::format::manifest::StoredFile;
 use crate::limits::INDEX_PIECE_BYTES;
 
@@ -109,9 +108,9 @@ impl IndexFiles {
     }
 
     /// Reads the piece with this key.
-    pub(crate) fn chunk(&self, key: &[u8]) -> Result<EncodedChunk, ContentError> {
-        let gone = || ContentError {
-            detail: "the index has no such file".to_owned(),
+    pub(crate) fn chunk(&self, key: &[u8]) -> Result<EncodedChunk, BackupError> {
+        let gone = || BackupError::Index {
+            detail: "the index and the backup store lack a part of it".to_owned(),
         };
         let (id, piece) = key.split_at_checked(ID_BYTES).ok_or_else(gone)?;
         let piece = u32::from_be_bytes(piece.try_into().map_err(|_| gone())?);
@@ -119,9 +118,11 @@ impl IndexFiles {
         let file = file.ok_or_else(gone)?;
         if let Some(check) = &file.check {
             let checked = file.checked.get_or_init(|| check(&file.path));
-            checked.clone().map_err(|detail| ContentError { detail })?;
+            checked
+                .clone()
+                .map_err(|detail| BackupError::Index { detail })?;
         }
-        let value = file.read(piece).map_err(|error| ContentError {
+        let value = file.read(piece).map_err(|error| BackupError::Index {
             detail: format!("{}: {error}", file.path.display()),
         })?;
         let mut chunk = ChunkBuilder::default();
@@ -130,11 +131,11 @@ impl IndexFiles {
     }
 
     /// Reads a piece again whose content is known.
-    pub(crate) fn same_chunk(&self, info: &ChunkInfo) -> Result<bytes::Bytes, ContentError> {
+    pub(crate) fn same_chunk(&self, info: &ChunkInfo) -> Result<bytes::Bytes, BackupError> {
         let chunk = self.chunk(&info.first_key)?;
         match chunk.info == *info {
             true => Ok(chunk.encoding),
-            false => Err(ContentError {
+            false => Err(BackupError::Index {
                 detail: "a file of the index has changed".to_owned(),
             }),
         }

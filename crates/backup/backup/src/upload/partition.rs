@@ -27,7 +27,7 @@ use crate::chunk::root_hash;
 use crate::content::{Content, Visit};
 use crate::error::BackupError;
 use crate::format::layout::BackupObject;
-use crate::format::manifest::{LogOfCheckpoint, PartitionIdentity, PartitionManifest};
+use crate::format::manifest::{LogOfCheckpoint, PartitionIdentity, PartitionManifest, StoredIndex};
 use crate::format::marker::{Started, is_deleted, mark_started};
 use crate::inventory::status::backup_objects;
 use crate::limits::UPLOAD_DEADLINE_MAX;
@@ -35,7 +35,7 @@ use crate::retry::RetryPolicy;
 use crate::upload::activity::Activity;
 use crate::upload::base::Base;
 use crate::upload::index_files::IndexFiles;
-use crate::upload::index_upload::IndexUpload;
+use crate::upload::index_upload::store_index;
 use crate::upload::pace::Pace;
 use crate::upload::plan::{PlanStats, PlannedChunk, plan_chunks};
 use crate::upload::presence::Listings;
@@ -123,8 +123,6 @@ pub struct UploadDraft {
     pub stats: UploadStats,
     /// Whether the store already had this partition's backup; `manifest` is then the stored one.
     pub already_published: bool,
-    /// Why the backup goes without the index that it should have.
-    pub index_failure: Option<String>,
     index: ChunkIndex,
     expires: Instant,
     limit: Duration,
@@ -187,7 +185,6 @@ async fn upload(
             manifest,
             stats: UploadStats::default(),
             already_published: true,
-            index_failure: None,
             expires: Instant::now() + limit,
             limit,
         });
@@ -214,21 +211,17 @@ async fn draft(
 ) -> Result<UploadDraft, BackupError> {
     let identity = &request.identity;
     let (mut kept, plan) = store_all(chunk_store.clone(), request, options.parallelism).await?;
-    let mut index = IndexUpload::new(chunk_store, limit);
-    if request.index.is_some() {
-        index.store(identity.partition, options.parallelism).await;
-    }
+    let (files, mut pieces) =
+        store_index(chunk_store, identity.partition, options.parallelism).await?;
     let mut chunks_lost = 0;
     let expires = loop {
         let begun = Instant::now();
-        chunks_lost += index
-            .make_sure(&options.listings, options.parallelism)
-            .await;
-        // This comes last, so that a lack of the index never concerns the state.
-        let (checked, lost) = chunk_store
-            .make_sure(kept, &options.listings, options.parallelism)
-            .await?;
-        (kept, chunks_lost) = (checked, chunks_lost + lost);
+        for all in [&mut pieces, &mut kept] {
+            let (checked, lost) = chunk_store
+                .make_sure(std::mem::take(all), &options.listings, options.parallelism)
+                .await?;
+            (*all, chunks_lost) = (checked, chunks_lost + lost);
+        }
         // A check that has stored much again is too old to rely on.
         if begun.elapsed() < UPLOAD_DEADLINE_MAX / 2 {
             break (begun + UPLOAD_DEADLINE_MAX).min(Instant::now() + limit);
@@ -236,10 +229,13 @@ async fn draft(
     };
     let stats = UploadStats {
         chunks_lost,
-        index_bytes_uploaded: uploaded_bytes(&index.pieces),
+        index_bytes_uploaded: uploaded_bytes(&pieces),
         ..UploadStats::of(plan, &kept)
     };
-    let (index, index_failure) = index.finish();
+    let index = request.index.is_some().then(|| StoredIndex {
+        files,
+        chunks: pieces.into_iter().map(|kept| kept.chunk).collect(),
+    });
     let (chunks, entries): (Vec<_>, Vec<_>) = kept
         .into_iter()
         .map(|kept| (kept.chunk.clone(), (kept.chunk.info, kept.derived)))
@@ -260,7 +256,6 @@ async fn draft(
         manifest,
         stats,
         already_published: false,
-        index_failure,
         index: ChunkIndex::with(entries),
         expires,
         limit,

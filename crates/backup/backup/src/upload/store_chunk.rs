@@ -387,9 +387,9 @@ impl ChunkStore {
         let (content, index) = (Arc::clone(&self.content), Arc::clone(&self.index));
         let read = move || match of_index {
             true => index.same_chunk(&info),
-            false => read_chunk(content.as_ref(), &info),
+            false => Ok(read_chunk(content.as_ref(), &info)?),
         };
-        Ok(run(read).await??)
+        run(read).await?
     }
 
     async fn put(&self, packed: Packed, of_index: bool) -> Result<(Stored, How), BackupError> {

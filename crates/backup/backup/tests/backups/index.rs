@@ -92,7 +92,6 @@ async fn files_are_stored_once_and_kept_while_a_backup_has_them() {
         file(place, "manifest-2", 5, 50),
     ];
     let second = back_up_index(&store, &with_index(2, 1, second)).await;
-    assert_eq!(second.index_failure, None);
     assert!(
         second.stats.index_bytes_uploaded < 1_000,
         "{:?}",
@@ -158,17 +157,22 @@ async fn damage_to_the_index_is_found_and_mended_by_the_next_backup() {
     assert!(verify(&store, 1).await.unwrap().is_sound());
 }
 
+/// Why an upload fails for its index.
+async fn failure(store: &BlobRef, request: &UploadRequest) -> String {
+    match upload_chunks(store, request, &options()).await {
+        Err(BackupError::Index { detail }) => detail,
+        other => panic!("{other:?}"),
+    }
+}
+
 #[tokio::test]
-async fn a_backup_goes_without_an_index_that_cannot_be_read() {
+async fn a_backup_fails_if_its_index_cannot_be_read() {
     let store: BlobRef = Arc::new(MemoryBlobStore::new());
     let directory = tempfile::tempdir().unwrap();
     let files = vec![file(directory.path(), "part-0", 1, 100)];
     std::fs::remove_file(directory.path().join("part-0")).unwrap();
-    let draft = back_up_index(&store, &with_index(1, 1, files)).await;
-    let reason = draft.index_failure.unwrap();
+    let reason = failure(&store, &with_index(1, 1, files)).await;
     assert!(reason.contains("part-0"), "{reason}");
-    assert_eq!(draft.manifest.index, None);
-    assert!(verify(&store, 1).await.unwrap().is_sound());
 }
 
 #[tokio::test]
@@ -188,7 +192,7 @@ async fn names_in_a_manifest_cannot_lead_out_of_the_directory() {
 }
 
 #[tokio::test]
-async fn a_backup_goes_without_an_index_that_the_store_has_lost() {
+async fn a_backup_fails_if_store_and_replica_have_lost_its_index() {
     let store: BlobRef = Arc::new(MemoryBlobStore::new());
     let directory = tempfile::tempdir().unwrap();
     let files = vec![file(directory.path(), "part-0", 1, 100)];
@@ -201,10 +205,8 @@ async fn a_backup_goes_without_an_index_that_the_store_has_lost() {
     store.delete(&[path]).await.unwrap();
     // The replica has lost it as well.
     std::fs::remove_file(directory.path().join("part-0")).unwrap();
-    let second = back_up_index(&store, &with_index(2, 1, files)).await;
-    assert_eq!(second.manifest.index, None);
-    assert!(second.index_failure.is_some());
-    assert!(verify(&store, 2).await.unwrap().is_sound());
+    let reason = failure(&store, &with_index(2, 1, files)).await;
+    assert!(reason.contains("part-0"), "{reason}");
 }
 
 /// Release 0.1.0 reads the manifest without the fields that it does not know.
@@ -387,8 +389,6 @@ async fn pending_segment_is_taken_from_any_backup_or_reported() {
         restored(&store, &third.manifest).await.unwrap()
             == [("part-7-abc".to_owned(), noise(1, LONG))]
     );
-    let fourth = back_up_index(&store, &lacking(4, "part-1-def")).await;
-    assert!(
-        fourth.manifest.index.is_none() && fourth.index_failure.unwrap().contains("part-1-def")
-    );
+    let reason = failure(&store, &lacking(4, "part-1-def")).await;
+    assert!(reason.contains("part-1-def"), "{reason}");
 }

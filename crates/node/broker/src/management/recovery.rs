@@ -105,6 +105,9 @@ pub async fn assess(node: &ManagedNode, time_limit: Duration) -> Reply<RecoveryS
     };
     let assessed = timeout(time_limit, assessing).await;
     let mut status = assessed.unwrap_or_else(|_| recoverability::unknown(&present, NO_ANSWER));
+    let indexes = node.router.local.role.indexes();
+    status.lacks_index &= indexes.is_some();
+    status.needs_backup |= status.lacks_index && indexes.is_some_and(|it| it.are_backed_up());
     // A broker that waits runs no partition, so it does not know the feature level.
     if status.needs_backup
         && !node.membership.awaits_decision()

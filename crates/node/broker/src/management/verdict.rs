@@ -62,8 +62,7 @@ pub async fn verdict(
     // Only the summaries have the conditions that are added around the broker.
     facts.conditions.splice(..0, detailed);
     if facts.is_primary {
-        let lacks_index = recovery.as_ref().is_ok_and(|it| it.lacks_index);
-        facts.lacks_history = lacks_index && node.router.local.role.indexes().is_some();
+        facts.lacks_history = recovery.as_ref().is_ok_and(|it| it.lacks_index);
         facts.store_shares_disk = store_shares_disk;
         (facts.recovery, facts.members) = (Some(recovery), Some(members));
     }

@@ -20,7 +20,7 @@ use skep_backup_service::settings::BackupSettings;
 use skep_consumers::index::pins::Pins;
 use skep_engine::tables::backups;
 use skep_partition::FrozenBackup;
-use skep_protocol::{CheckpointId, FeatureLevel};
+use skep_protocol::{CheckpointId, FeatureLevel, Position};
 use skep_state::{FlushTicket, StateError};
 use skep_system::VERSION;
 use skep_system::clock::now_ms;
@@ -89,6 +89,8 @@ pub struct BackupParts {
     settings: BackupSettings,
     /// The partition's index at its checkpoints; `None` if backups go without it.
     pins: Option<Arc<Pins>>,
+    /// The position of the last checkpoint whose upload has failed for its index.
+    index_failed_at: Mutex<Option<Position>>,
     notes: Mutex<WriteNotes>,
     parts: Mutex<BTreeMap<CheckpointId, Part>>,
     /// The newest generation of backup ids that a task has had.
@@ -109,6 +111,7 @@ impl BackupParts {
             notes: Mutex::new(new_notes(&settings)),
             settings,
             pins,
+            index_failed_at: Mutex::default(),
             parts: Mutex::default(),
             generation: AtomicU64::new(0),
             published: AtomicU64::new(0),
@@ -241,34 +244,30 @@ impl BackupParts {
                 let log = timeout(limit, self.log_of(backup)).await;
                 let log = log.unwrap_or(Err(BackupError::Stalled { limit }));
                 let time = backup.time.max(0) as u64;
-                let request = UploadRequest {
-                    identity,
-                    content,
-                    index: self.index_at(backup, cancel).await,
-                    base: base.map_or(Base::Newest, Base::Given),
-                    checkpoint_time_ms: time,
-                    // Never before the checkpoint: versions without a checkpoint time use this one
-                    // as the clock of a restored partition.
-                    now_ms: Arc::new(move || now_ms().max(time)),
-                    log: None,
-                    cancel: cancel.clone(),
-                };
-                let (store, options) = (Arc::clone(&self.settings.store), self.options());
-                let upload = async move {
+                let upload = async {
                     let request = UploadRequest {
+                        identity,
+                        content,
                         log: log?,
-                        ..request
+                        index: self.index_at(backup, cancel).await?,
+                        base: base.map_or(Base::Newest, Base::Given),
+                        checkpoint_time_ms: time,
+                        // Never before the checkpoint: versions without a checkpoint time use this
+                        // one as the clock of a restored partition.
+                        now_ms: Arc::new(move || now_ms().max(time)),
+                        cancel: cancel.clone(),
                     };
-                    upload_chunks(&store, &request, &options).await
+                    let (store, options) = (Arc::clone(&self.settings.store), self.options());
+                    apart(async move { upload_chunks(&store, &request, &options).await }).await?
                 };
-                match apart(upload).await.unwrap_or_else(|e| Err(e.into())) {
-                    Ok(draft) => {
-                        if let Some(reason) = &draft.index_failure {
-                            goes_without_index(backup, reason);
+                match upload.await {
+                    Ok(draft) => PartState::Stored(Arc::new(draft)),
+                    Err(error) => {
+                        if matches!(error, BackupError::Index { .. }) {
+                            *self.index_failed_at.lock() = Some(backup.position);
                         }
-                        PartState::Stored(Arc::new(draft))
+                        PartState::Failed(error.to_string())
                     }
-                    Err(error) => PartState::Failed(error.to_string()),
                 }
             }
         };
@@ -287,25 +286,30 @@ impl BackupParts {
         }
     }
 
-    /// The files of the index at the checkpoint, if the backup can have them.
-    async fn index_at(&self, backup: &FrozenBackup, cancel: &Cancel) -> Option<Arc<IndexFiles>> {
-        let pins = self.pins.as_ref()?;
+    /// Waits for the files of the index at the checkpoint; `None` if backups go without it.
+    async fn index_at(
+        &self,
+        backup: &FrozenBackup,
+        cancel: &Cancel,
+    ) -> Result<Option<Arc<IndexFiles>>, BackupError> {
+        let Some(pins) = &self.pins else {
+            return Ok(None);
+        };
+        let (checkpoint, limit) = (backup.checkpoint_id, self.settings.limits.timeout);
         let found = tokio::select! {
             biased;
-            // The upload then fails too.
-            () = cancel.cancelled() => return None,
-            found = pins.at(backup.checkpoint_id, backup.position, backup.time) => found,
+            () = cancel.cancelled() => return Err(BackupError::Cancelled),
+            found = pins.at(checkpoint, backup.position, backup.time, limit) => found,
         };
-        let found = found.inspect_err(|reason| goes_without_index(backup, reason));
-        let (files, pending) = found.ok()?;
-        Some(Arc::new(IndexFiles::new(files).with_pending(pending)))
+        let (files, pending) = found.map_err(|detail| BackupError::Index { detail })?;
+        Ok(Some(Arc::new(IndexFiles::new(files).with_pending(pending))))
     }
 
-    /// Whether the index is still arriving from another replica, which should then upload instead.
-    pub fn awaits_index(&self) -> bool {
-        self.pins
-            .as_ref()
-            .is_some_and(|pins| pins.shown().is_receiving())
+    /// Whether this replica's index keeps it from uploading a backup, so that another one should.
+    pub fn lacks_index(&self, backup: &FrozenBackup) -> bool {
+        let is_under_repair = |pins: &Arc<Pins>| pins.shown().is_under_repair();
+        self.pins.as_ref().is_some_and(is_under_repair)
+            || *self.index_failed_at.lock() == Some(backup.position)
     }
 
     /// Writes the manifest of the uploaded content, and the cluster manifest if this was the last
@@ -429,15 +433,6 @@ impl BackupParts {
     }
 }
 
-fn goes_without_index(backup: &FrozenBackup, reason: &str) {
-    warn!(
-        partition = backup.partition.0,
-        backup = %backup.checkpoint_id,
-        reason,
-        "the backup goes without the index: after a restore, searches find what existed at the checkpoint, but nothing that had ended"
-    );
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test may panic")]
@@ -448,7 +443,7 @@ mod tests {
     use skep_blob::{BlobRef, Guard, GuardedStore, LocalBlobStore, MemoryBlobStore};
     use skep_config::{BrokerConfig, Source, UploadFrom, UploadLimits};
     use skep_partition::LocalPosition;
-    use skep_protocol::{Epoch, PartitionId, Position};
+    use skep_protocol::{Epoch, PartitionId};
     use skep_state::{MemoryStore, Overlay};
 
     use super::*;

@@ -5,11 +5,12 @@ use std::ops::RangeInclusive;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 use std::sync::mpsc::{RecvTimeoutError, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use antidote::Mutex;
 use skep_engine::Inventory;
 use skep_exporter::thread::export_until_failure;
 use skep_exporter::{
@@ -79,8 +80,10 @@ pub struct Feeding {
     pub others: Arc<dyn OtherIndexes>,
     /// Its backups, with the log archive.
     pub archive: Option<Box<dyn ArchivedIndex>>,
-    /// Whether an index of theirs or from the archive was taken over since the start.
+    /// Whether the present index is one of theirs.
     pub is_of_others: AtomicBool,
+    /// When the backup store was last found not to have the index.
+    pub archive_asked: Mutex<Option<Instant>>,
     pub settings: Settings,
     pub log: Arc<Subscription>,
     pub inbox: Inbox,
@@ -94,6 +97,17 @@ pub(super) struct Fault {
     pub reason: String,
     /// Whether it has to begin anew, since its files or its rows are wrong.
     pub begins_anew: bool,
+}
+
+/// What is known about an index that cannot go on.
+#[derive(Clone, Copy)]
+pub(super) struct Loss {
+    /// Whether its files or its rows are wrong.
+    pub is_damaged: bool,
+    /// Whether this replica had history.
+    pub had_index: bool,
+    /// Whether a replica that does not answer may have history.
+    pub awaits_absent: bool,
 }
 
 impl<E: std::error::Error> From<E> for Fault {
@@ -182,30 +196,19 @@ impl Feeding {
         self.shown.set(None);
         let (begin, state) = freeze(&self.inbox, &self.backlog)?;
         self.pins.release_all();
-        // If an index of the others was damaged, too, it would come again.
-        let may_ask = !(anew && self.is_of_others.load(Ordering::Relaxed));
         // No replica has a history of a partition that a restore has just added. Waiting for one would
-        // leave the first backup without an index.
+        // hold up the first backup.
         let is_restored = begin.next == next_after(LocalPosition::RESTORED);
         let has_past = begin.position > Position(0) && !(self.is_added && is_restored);
-        let has_history = has_past && has_content(&state)?;
-        // If the backup had no index, an absent replica has no history either.
-        let awaits_absent = has_history && !is_restored;
-        if may_ask
-            && has_past
-            && let Some(given) = self.ask_others(begin.position, awaits_absent)?
-        {
-            drop(state);
-            return self.feed_from(given, None);
-        }
-        if anew && let Some(progress) = self.without_damaged_segments()? {
-            drop(state);
-            return self.feed_from(progress, None);
-        }
-        if may_ask
-            && awaits_absent
-            && let Some(progress) = self.ask_archive(begin, anew)?
-        {
+        let had_index = self.had_index()?;
+        let has_history = has_past && (had_index || has_content(&state)?);
+        let loss = Loss {
+            is_damaged: anew,
+            had_index: had_index && has_history,
+            // If the backup had no index, an absent replica has no history either.
+            awaits_absent: has_history && (had_index || !is_restored),
+        };
+        if has_past && let Some(progress) = self.replace(begin, loss)? {
             drop(state);
             return self.feed_from(progress, None);
         }
@@ -220,8 +223,17 @@ impl Feeding {
         self.feed_from(begin, Some(Seed { state, has_history }))
     }
 
+    /// Whether this replica's index has ever written records.
+    fn had_index(&self) -> Result<bool, Fault> {
+        if !self.position.exists() {
+            return Ok(false);
+        }
+        let file = PositionFile::open(&self.position)?;
+        Ok(file.is_damaged() || file.progress().is_some_and(|it| it.position > Position(0)))
+    }
+
     /// Where the index goes on if only segments are damaged, which then come from a backup.
-    fn without_damaged_segments(&self) -> Result<Option<Progress>, Fault> {
+    pub(super) fn without_damaged_segments(&self) -> Result<Option<Progress>, Fault> {
         let Some(progress) = self.stored()? else {
             return Ok(None);
         };
@@ -459,20 +471,17 @@ impl Exporter for Indexer {
     fn open(&mut self, mark: Option<Mark>) -> Result<(), ExportError> {
         (self.checkpoint, self.restore) = (None, None);
         self.writer.open(mark)?;
-        let restore = self.restoring.start(&self.index, &self.shown);
-        self.restore = restore.map_err(|error| ExportError::Log(error.to_string()))?;
         if self.writer.needs_backfill() {
             self.backfill()?;
         }
-        let Some(seed) = self.seed.take() else {
-            return Ok(());
-        };
-        let seeded = match mark {
-            None => self.seed(&seed),
-            Some(_) => Ok(()),
-        };
-        self.seed = Some(seed);
-        seeded
+        if let Some(seed) = self.seed.take_if(|_| mark.is_none()) {
+            let seeded = self.seed(&seed);
+            self.seed = Some(seed);
+            seeded?;
+        }
+        let restore = self.restoring.start(&self.index, &self.shown);
+        self.restore = restore.map_err(|error| ExportError::Log(error.to_string()))?;
+        Ok(())
     }
 
     fn needs(&self, record_type: RecordType, intent: Intent) -> Need {

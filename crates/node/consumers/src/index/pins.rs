@@ -31,10 +31,8 @@ pub(super) const OFFERED: &str = "offered";
 
 /// As many as a replica keeps states of checkpoints: older ones have been given up.
 const PINNED_MAX: usize = 2;
-/// How long a backup waits for an index that is behind. Meanwhile the partition's frozen state takes
-/// memory, and the next backup may be due.
-const BEHIND_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long a backup seals history, for the same reason.
+/// How long a backup seals history. Meanwhile the partition's frozen state takes memory, and the next
+/// backup may be due.
 const SEAL_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long another replica waits for an index, which has to write what it has.
 const OFFER_TIMEOUT: Duration = Duration::from_secs(20);
@@ -45,12 +43,16 @@ const OPENING_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often it looks.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The beginning of a pinned index's name. Names sort as their checkpoints do.
+/// The beginning of a pinned index's name. It ends with the position.
 fn name_prefix(checkpoint: CheckpointId) -> String {
     match checkpoint.base {
         0 => format!("{:020}-", checkpoint.number),
         base => format!("{:020}.{base:010}-", checkpoint.number),
     }
+}
+
+fn position_in(pinned: &Path) -> Option<i64> {
+    pinned.to_str()?.rsplit('-').next()?.parse().ok()
 }
 
 /// The pinned indexes of a partition.
@@ -195,7 +197,8 @@ impl Pins {
             *self.failure() = Some((checkpoint, error.to_string()));
         }
         let mut all = self.all();
-        all.sort();
+        // Ids begin again after a reset.
+        all.sort_by_key(|path| position_in(path));
         let older = all.len().saturating_sub(PINNED_MAX);
         all.iter().take(older).for_each(|path| release(path));
     }
@@ -224,44 +227,59 @@ impl Pins {
         entries.flatten().map(|entry| entry.path()).collect()
     }
 
-    /// The files of the index at a checkpoint and the names of its pending segments, or why the backup
-    /// has to go without them. History that has ended by `seal_until` is sealed first.
+    /// The files of the index at a checkpoint and the names of its pending segments, or why this
+    /// replica cannot have them. History that has ended by `seal_until` is sealed first.
+    ///
+    /// It waits for an index that is behind or under repair, until that fails again or has made no
+    /// progress for `stall_limit`.
     pub async fn at(
         &self,
         checkpoint: CheckpointId,
         position: Position,
         seal_until: i64,
+        stall_limit: Duration,
     ) -> Result<(Vec<IndexFile>, Vec<String>), String> {
         let pinned = self.path(checkpoint, position);
-        let begun = Instant::now();
+        let failures = self.shown.failures();
+        let (mut reached, mut moved) = (None, Instant::now());
         loop {
             // In this order: the index goes on once it has been pinned.
-            let is_beyond = self.shown.index();
-            let is_beyond = is_beyond.is_some_and(|index| index.indexed() > position);
+            let indexed = self.shown.index().map(|index| index.indexed());
             if pinned.exists() {
-                let (settings, check) = (self.settings.clone(), self.check());
-                let read = tokio::task::spawn_blocking(move || {
-                    seal(&pinned, settings, seal_until);
-                    files(&pinned, &check)
-                })
-                .await;
-                return read.map_err(|error| error.to_string())?;
+                break;
             }
             let failure = self.failure().clone();
             if let Some((_, reason)) = failure.filter(|(failed, _)| *failed == checkpoint) {
                 return Err(reason);
             }
-            if let Some(reason) = self.shown.failure() {
-                return Err(reason);
+            let has_failed = self.shown.failures() > failures;
+            if let Some(reason) = self.shown.failure().filter(|_| has_failed) {
+                return Err(format!("the index cannot go on ({reason})"));
             }
-            if is_beyond {
-                return Err("it has begun anew after the checkpoint".to_owned());
+            if indexed > Some(position) {
+                return Err("the index was replaced after the checkpoint".to_owned());
             }
-            if begun.elapsed() > BEHIND_TIMEOUT {
-                return Err(format!("it is more than {BEHIND_TIMEOUT:?} behind"));
+            if indexed > reached {
+                (reached, moved) = (indexed, Instant::now());
+            }
+            if moved.elapsed() > stall_limit {
+                return Err(format!(
+                    "the index has made no progress for {stall_limit:?}"
+                ));
             }
             self.backlog.feed.look();
             sleep(LOOK_INTERVAL).await;
+        }
+        let (settings, check) = (self.settings.clone(), self.check());
+        let read = tokio::task::spawn_blocking(move || {
+            seal(&pinned, settings, seal_until);
+            files(&pinned, &check)
+        });
+        let (files, pending) = read.await.map_err(|error| error.to_string())??;
+        match self.shown.missing().filter(|_| !pending.is_empty()) {
+            // The backup would refer to chunks that are known to be damaged.
+            Some(reason) => Err(format!("a part of it is missing ({reason})")),
+            None => Ok((files, pending)),
         }
     }
 
@@ -347,6 +365,31 @@ mod tests {
         }
 
         fn release(&mut self, _: Index) {}
+    }
+
+    #[tokio::test]
+    async fn a_backup_waits_until_the_index_fails_again_or_stalls() {
+        let root = tempfile::tempdir().unwrap();
+        let (inbox, _receiver) = skep_partition::inbox(FlowControl::default());
+        let (backlog, _) = Backlog::subscribe(&mut Subscribers::new(Box::new(inbox), NEXT), 640);
+        let (directory, position) = (root.path().join("1"), root.path().join("position"));
+        let of = (Arc::default(), backlog);
+        let pins = Pins::new(directory, position, of, Settings::default());
+        let at = |limit| pins.at(CheckpointId::new(1), Position(7), 0, limit);
+        pins.shown().set_failure(Some("earlier".to_owned()));
+        let mut waiting = std::pin::pin!(at(Duration::MAX));
+        let polled = waiting
+            .as_mut()
+            .poll(&mut Context::from_waker(Waker::noop()));
+        assert!(polled.is_pending());
+        pins.shown().set_failure(Some("no space".to_owned()));
+        assert!(waiting.await.unwrap_err().contains("no space"));
+        assert!(
+            at(Duration::ZERO)
+                .await
+                .unwrap_err()
+                .contains("no progress")
+        );
     }
 
     #[tokio::test]

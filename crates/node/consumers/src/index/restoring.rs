@@ -1,12 +1,14 @@
 //! Restores the pending segments of an open index, newest first: from the data that an in-place
 //! restore has kept, or else from any backup that has them. Failing that, it fetches the complete
-//! index of another replica, whose segments may have been joined since.
+//! index of another replica, whose segments may have been joined since. So does an index that has
+//! given up history, as soon as a replica that has it answers.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use skep_backup::testkit::Bug;
 use skep_backup::{
     BackupError, Cancel, PartitionId, RestoreError, RestoreOptions, StoredIndex, find_segments,
     restore_index,
@@ -90,7 +92,11 @@ impl Restoring {
     /// Starts to restore what an index lacks, if anything.
     pub fn start(&self, index: &Index, shown: &Arc<Shown>) -> std::io::Result<Option<Running>> {
         shown.set_restore_failure(None);
-        if index.pending().is_empty() {
+        if Bug::DeferredForgotten.is_planted() && index.is_restoring() {
+            index.discard_pending();
+        }
+        let has_pending = index.is_restoring();
+        if !has_pending && !has_lost(index) {
             return Ok(None);
         }
         let runtime = tokio::runtime::Builder::new_current_thread()
@@ -105,8 +111,11 @@ impl Restoring {
         let (stop, (is_running, ended)) = (cancel.clone(), std::sync::mpsc::channel::<()>());
         let thread = std::thread::Builder::new().name("index-restore".to_owned());
         let thread = thread.spawn(move || {
-            this.run(&index, &shown, &runtime, &stop);
+            if has_pending {
+                this.run(&index, &shown, &runtime, &stop);
+            }
             drop(is_running);
+            this.await_complete_replica(&index, &shown, &runtime, &stop);
             // A store that hangs must not hold up the broker's shutdown.
             runtime.shutdown_background();
         })?;
@@ -131,10 +140,12 @@ impl Restoring {
                 return;
             }
             let mut pause = backoff.advance();
+            let is_missing = matches!(obstacle, Obstacle::Missing(_));
             match obstacle {
                 Obstacle::Missing(reason) if self.discards_missing => {
                     let segments = index.pending().len();
                     index.discard_pending();
+                    shown.set_restore_failure(None);
                     return warn!(
                         partition,
                         reason,
@@ -146,9 +157,26 @@ impl Restoring {
                 _ => pause = pause.min(RETRY_MAX),
             }
             warn!(partition, reason = %obstacle, again_in = ?pause, "some history cannot be restored");
-            shown.set_restore_failure(Some(obstacle.to_string()));
+            shown.set_restore_failure(Some((obstacle.to_string(), is_missing)));
             let pause = async { tokio::time::sleep(pause).await };
             if complete(runtime, stop, pause).is_none() {
+                return;
+            }
+        }
+    }
+
+    /// Asks the other replicas less and less often, while the loss of history is reported.
+    fn await_complete_replica(
+        &self,
+        index: &Index,
+        shown: &Shown,
+        runtime: &Runtime,
+        stop: &Cancel,
+    ) {
+        let mut backoff = Backoff::new(RETRY_MIN, SEARCH_PAUSE_MAX);
+        while has_lost(index) && !shown.has_replacement() {
+            let pause = async { tokio::time::sleep(backoff.advance()).await };
+            if complete(runtime, stop, pause).is_none() || self.replace(index, shown, stop) {
                 return;
             }
         }
@@ -232,6 +260,10 @@ impl Restoring {
         let free = skep_system::disk::space(&self.directory)?.free;
         (free > needed).then_some(()).ok_or(Obstacle::Full)
     }
+}
+
+fn has_lost(index: &Index) -> bool {
+    index.usage().lost_until.is_some()
 }
 
 /// Blocks until the work is done; `None` if it is stopped first.

@@ -1,7 +1,7 @@
 //! What others see of a partition's index.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use antidote::Mutex;
@@ -11,8 +11,10 @@ use skep_protocol::Position;
 
 /// An index that has rows to write does so within this time, or fails again.
 const PROBATION: Duration = Duration::from_secs(90);
-/// How long another replica is awaited before its history is given up: a broker restarts sooner.
+/// How long a transfer that has broken off is awaited: a broker restarts sooner.
 const TRANSFER_PATIENCE: Duration = Duration::from_secs(15 * 60);
+/// How long an absent replica is awaited before the backup store is asked, which is slower.
+const ABSENCE_PATIENCE: Duration = Duration::from_secs(30);
 
 /// What others see of a partition's index.
 #[derive(Default)]
@@ -20,9 +22,12 @@ pub struct Shown {
     /// The index, and how far it has read the log.
     index: Mutex<Option<(Index, Arc<Status>)>>,
     failure: Mutex<Option<String>>,
+    /// How often it has failed.
+    failures: AtomicU64,
     /// The failure after which it has not written yet, and when it continued.
     former_failure: Mutex<Option<(String, Instant)>>,
-    restore_failure: Mutex<Option<String>>,
+    /// Why segments cannot be restored, and whether the store lacks them.
+    restore_failure: Mutex<Option<(String, bool)>>,
     /// When a piece of another replica's index last arrived, until that is open.
     received_at: Mutex<Option<Instant>>,
     /// Since when the replica asks the others for their index, until it has one.
@@ -78,7 +83,7 @@ impl Shown {
     /// one that does not answer.
     pub(super) fn ask(&self) -> bool {
         let mut since = self.asking_since.lock();
-        since.get_or_insert_with(Instant::now).elapsed() < TRANSFER_PATIENCE
+        since.get_or_insert_with(Instant::now).elapsed() < ABSENCE_PATIENCE
     }
 
     /// Whether the replica has no index, and asks the others for theirs.
@@ -113,15 +118,38 @@ impl Shown {
 
     /// Why the pending segments cannot be restored at present.
     pub fn restore_failure(&self) -> Option<String> {
-        self.restore_failure.lock().clone()
+        self.restore_failure
+            .lock()
+            .clone()
+            .map(|(reason, _)| reason)
     }
 
-    pub(super) fn set_restore_failure(&self, failure: Option<String>) {
+    /// The same, if the backup store lacks them or has them damaged.
+    pub(super) fn missing(&self) -> Option<String> {
+        let (reason, is_missing) = self.restore_failure.lock().clone()?;
+        is_missing.then_some(reason)
+    }
+
+    pub(super) fn set_restore_failure(&self, failure: Option<(String, bool)>) {
         *self.restore_failure.lock() = failure;
+    }
+
+    /// Whether another replica's index is more likely to be complete.
+    pub fn is_under_repair(&self) -> bool {
+        self.is_asking()
+            || self.is_receiving()
+            || self.failure().is_some()
+            || self.missing().is_some()
+    }
+
+    pub(super) fn failures(&self) -> u64 {
+        self.failures.load(Ordering::Relaxed)
     }
 
     /// Says why it cannot go on, or that it can.
     pub fn set_failure(&self, failure: Option<String>) {
+        self.failures
+            .fetch_add(failure.is_some().into(), Ordering::Relaxed);
         let before = std::mem::replace(&mut *self.failure.lock(), failure);
         if let Some(before) = before {
             *self.former_failure.lock() = Some((before, Instant::now()));

@@ -184,7 +184,7 @@ fn replicas_without_an_index_wait_for_the_one_that_has_it() {
 }
 
 #[test]
-fn a_rebuilt_index_is_reported_also_after_a_restart_and_a_restore() {
+fn a_lost_index_stops_backups_until_its_history_is_given_up() {
     let mut place = Place::new(1);
     let port = place.serve_rest();
     let broker = place.start();
@@ -195,14 +195,24 @@ fn a_rebuilt_index_is_reported_also_after_a_restart_and_a_restore() {
     await_health(&place, "HISTORY_LOST", false);
     assert_eq!(broker.stop(), Some(0));
     std::fs::remove_dir_all(place.data().join("index")).unwrap();
-    for backup in 1..=2 {
+    let broker = place.start();
+    await_health(
+        &place,
+        "nor a backup with its log archive can replace it",
+        true,
+    );
+    assert_backup_fails(&place, 1);
+    assert_eq!(broker.stop(), Some(0));
+
+    place.set("ZEEBE_BROKER_INDEX_DISCARDMISSINGHISTORY", "true");
+    for backup in 2..=3 {
         let broker = place.start();
         await_health(&place, "The index of partition 1 was rebuilt", true);
         place.take_backup(backup);
         broker.kill();
     }
     place.lose_data();
-    place.skep(&["restore", "--backupId=2"]);
+    place.skep(&["restore", "--backupId=3"]);
     let _broker = place.start();
     await_health(&place, "HISTORY_LOST", true);
 }
@@ -249,22 +259,35 @@ fn a_damaged_index_in_a_backup_is_left_out_only_on_request() {
 }
 
 #[test]
-fn a_backup_keeps_its_index_when_a_newer_one_begins() {
+fn overlapping_backups_have_their_index_or_fail() {
     let mut place = Place::new(1);
     let port = place.serve_rest();
-    // The first upload then lasts beyond the start of the second.
-    place.set("ZEEBE_BROKER_DATA_BACKUP_UPLOADBYTESPERSECOND", "200KB");
+    // The first upload then lasts beyond the start of the others.
+    place.set("ZEEBE_BROKER_DATA_BACKUP_UPLOADBYTESPERSECOND", "80KB");
     let mut broker = place.start();
     let order = repository().join("examples/order.bpmn");
     place.skep(&["deploy", order.to_str().unwrap()]);
     start(port, 60);
     complete(port, 60);
-    place.begin_backup(1);
-    place.begin_backup(2);
-    for _ in 1..=2 {
+    let expected = everything(port);
+    for id in 1..=3 {
+        let body = json!({ "backupId": id }).to_string();
+        assert_eq!(place.ask("POST", "/actuator/backupRuntime", &body).0, 202);
+    }
+    let (_, told) = place.fails(&["backup", "wait", "1"]);
+    assert!(told.contains("cancelled"), "{told}");
+    for _ in 2..=3 {
         let line = broker.await_line("the partition's backup is complete");
         assert_eq!(field(&line, "has_index"), "true", "{line}");
     }
+    for id in ["2", "3"] {
+        place.insist(&["backup", "wait", id]);
+    }
+    broker.kill();
+    place.lose_data();
+    place.skep(&["restore", "--backupId=2"]);
+    let _broker = place.start();
+    assert!(everything(port) == expected);
 }
 
 #[test]
@@ -276,13 +299,79 @@ fn backups_can_go_without_the_index() {
     let line = broker.await_line("the partition's backup is complete");
     assert_eq!(field(&line, "has_index"), "false", "{line}");
     assert!(!place.data().join("index/partition-1.pinned").exists());
-    assert_eq!(broker.stop(), Some(0));
+    place.insist(&["backup", "wait", "1"]);
+    let verified = place.skep(&["backup", "verify", "1", "--json"]);
+    assert!(verified.contains(r#""indexOmitted":true"#), "{verified}");
+    broker.kill();
 
     place.set("ZEEBE_BROKER_INDEX_BACKUP", "true");
+    place.lose_data();
+    let told = place.skep(&["restore", "--backupId=1", "--dry-run"]);
+    assert!(told.contains("has no index of partition 1"), "{told}");
+    place.skep(&["restore", "--backupId=1"]);
     let _broker = place.start();
-    await_health(&place, "Backup 1 lacks an index", true);
+    await_cost(&place, "the history of ended instances", true);
     place.take_backup(2);
-    await_health(&place, "HISTORY_NOT_BACKED_UP", false);
+    await_cost(&place, "the history of ended instances", false);
+}
+
+#[test]
+fn every_broker_counts_history_that_backups_lack() {
+    let mut cluster = Cluster::new(2, 1, 2);
+    cluster.set("ZEEBE_BROKER_INDEX_BACKUP", "false");
+    let _brokers = cluster.start();
+    cluster.places[0].take_backup(1);
+    for place in &cluster.places {
+        await_cost(place, "the history of ended instances", true);
+    }
+}
+
+#[test]
+fn a_base_backup_without_an_index_is_replaced() {
+    let mut place = Place::new(1);
+    place.use_backup_defaults();
+    place.set("ZEEBE_BROKER_INDEX_BACKUP", "false");
+    let broker = place.start();
+    await_cost(&place, "the history of ended instances", true);
+    assert_eq!(broker.stop(), Some(0));
+    place.unset("ZEEBE_BROKER_INDEX_BACKUP");
+    let mut broker = place.start();
+    broker.line("has_index=true");
+    await_cost(&place, "the history of ended instances", false);
+}
+
+#[test]
+fn the_verdict_counts_a_store_that_has_lost_its_backups() {
+    for part in ["chunks", "backups", ""] {
+        let place = Place::new(1);
+        let _broker = place.start();
+        place.take_backup(1);
+        await_cost(&place, "and otherwise", true);
+        let lost = place.directory.path().join("backups").join(part);
+        std::fs::remove_dir_all(&lost).unwrap();
+        std::fs::create_dir(&lost).unwrap();
+        await_cost(&place, "everything (", true);
+    }
+}
+
+/// Waits until the verdict on a total loss has a text, or does not.
+fn await_cost(place: &Place, text: &str, expected: bool) {
+    eventually(|| {
+        let verdict = place.get("/actuator/cluster/verdict").1;
+        (verdict.contains(text) == expected)
+            .then_some(())
+            .ok_or(verdict)
+    });
+}
+
+/// A backup fails for its history, and names the way out.
+pub fn assert_backup_fails(place: &Place, id: u64) {
+    place.begin_backup(id);
+    let (_, told) = place.fails(&["backup", "wait", &id.to_string()]);
+    assert!(
+        told.contains("history cannot be backed up") && told.contains("discardMissingHistory"),
+        "{told}"
+    );
 }
 
 pub fn await_health(place: &Place, text: &str, expected: bool) {

@@ -7,7 +7,9 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
-use crate::backed_up_index::{await_health, complete, everything, post, start};
+use crate::backed_up_index::{
+    assert_backup_fails, await_health, complete, everything, post, start,
+};
 use crate::common::restorable::backup_files;
 use crate::common::{Place, Running, request};
 use crate::history_segments::{deploy, orders};
@@ -144,28 +146,10 @@ fn damaged_segment_is_reported_until_it_is_repaired_or_discarded() {
         true,
     );
     assert_eq!(instances(port, "COMPLETED")["isHistoryIncomplete"], true);
-    place.take_backup(2);
-    assert!(
-        place
-            .skep(&["backup", "wait", "2"])
-            .contains("It lacks an index")
-    );
-    let planned = place.skep(&["restore", "cluster", "--backupId=2", "--dry-run"]);
-    assert!(
-        planned.contains("backup 2 has no index of partition 1"),
-        "{planned}"
-    );
+    assert_backup_fails(&place, 2);
 
     std::fs::write(&largest, intact).unwrap();
     broker.line(RESTORED);
-    for (backup, is_omitted) in [("1", false), ("2", true)] {
-        let verified = place.skep(&["backup", "verify", backup, "--json"]);
-        assert_eq!(
-            verified.contains(r#""indexOmitted":true"#),
-            is_omitted,
-            "{verified}"
-        );
-    }
     assert!(everything(port) == expected);
 
     broker.kill();
@@ -181,6 +165,7 @@ fn damaged_segment_is_reported_until_it_is_repaired_or_discarded() {
         "{rest}"
     );
     await_health(&place, "HISTORY_LOST", true);
+    place.take_backup(3);
 }
 
 #[test]
@@ -217,9 +202,7 @@ fn segment_that_is_damaged_on_the_disk_enters_no_backup_and_is_restored() {
 
     // The backup has to read the segment, since the store has lost its copy.
     let (chunk, intact) = damage_largest_chunk(&place);
-    place.take_backup(2);
-    let told = place.skep(&["backup", "wait", "2"]);
-    assert!(told.contains("It lacks an index"), "{told}");
+    assert_backup_fails(&place, 2);
     await_health(&place, "some history (segments left: 1)", true);
     std::fs::write(chunk, intact).unwrap();
     broker.line(RESTORED);

@@ -2,11 +2,13 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
+use std::os::unix::fs::FileExt as _;
+
 use serde_json::json;
 
-use crate::backed_up_index::{await_health, complete, everything, start};
-use crate::common::cluster::{Cluster, await_ready};
-use crate::common::restorable::backup_files;
+use crate::backed_up_index::{assert_backup_fails, await_health, complete, everything, start};
+use crate::common::cluster::{Cluster, await_ready, begin};
+use crate::common::restorable::{backup_files, files_below};
 use crate::common::{Place, request};
 use crate::history_segments::{deploy, orders};
 use crate::search::damage;
@@ -29,18 +31,84 @@ fn damaged_index_is_rebuilt_from_a_backup_and_the_log_archive() {
     damage(&place.data().join("index"));
     let mut broker = place.start();
     broker.line("the index was rebuilt from a backup and the log archive");
-    await_health(&place, "HISTORY_TRANSFER", false);
-    await_health(&place, "HISTORY_LOST", false);
+    await_health(&place, "HISTORY_", false);
     assert_eq!(everything(port), expected);
+    assert!(
+        !place
+            .get("/actuator/backupRuntime")
+            .1
+            .contains("indexOmitted")
+    );
 }
 
 #[test]
-fn history_that_the_store_has_lost_comes_from_a_complete_replica() {
+fn a_backup_goes_to_a_replica_whose_index_is_intact() {
+    let mut cluster = Cluster::new(3, 1, 3);
+    let ports: Vec<u16> = cluster.places.iter_mut().map(Place::serve_rest).collect();
+    let (mut brokers, places) = (cluster.start(), &cluster.places);
+    deploy(&places[0]);
+    start(ports[0], 6);
+    complete(ports[0], 4);
+    let expected = everything(ports[0]);
+    places[0].take_backup(1);
+    // The next backup has to read all files, since the store has none.
+    places[0].insist(&["backup", "delete", "1", "--yes"]);
+    for chunk in files_below(&places[0].directory.path().join("backups/chunks")) {
+        std::fs::remove_file(chunk).unwrap();
+    }
+    let topology = cluster.await_topology(0, |it| it.leader(1).is_some());
+    let leader = topology.leader(1).unwrap();
+    for file in files_below(&places[leader].data().join("index/partition-1")) {
+        if file.to_str().unwrap().contains("/part-") {
+            let file = std::fs::File::options().write(true).open(file);
+            file.unwrap().write_all_at(b"damaged", 100).unwrap();
+        }
+    }
+    places[0].take_backup(2);
+    brokers[leader].line("has fetched the index of another replica");
+    drop(brokers);
+
+    for place in places {
+        place.lose_data();
+        place.skep(&["restore", "offline", "--backupId=2"]);
+    }
+    let _brokers = cluster.start();
+    await_ready(&places[0]);
+    assert_eq!(everything(ports[0]), expected);
+}
+
+#[test]
+fn history_that_was_given_up_returns_with_a_replica() {
+    let mut cluster = Cluster::new(3, 1, 3);
+    let ports: Vec<u16> = cluster.places.iter_mut().map(Place::serve_rest).collect();
+    let brokers = cluster.start();
+    deploy(&cluster.places[0]);
+    start(ports[0], 6);
+    complete(ports[0], 4);
+    let expected = everything(ports[0]);
+    cluster.await_equal_logs();
+    for broker in brokers {
+        assert_eq!(broker.stop(), Some(0));
+    }
+    cluster.set("ZEEBE_BROKER_INDEX_DISCARDMISSINGHISTORY", "true");
+    let places = &cluster.places;
+    let _without = [0, 1].map(|at| {
+        std::fs::remove_dir_all(places[at].data().join("index")).unwrap();
+        begin(&places[at])
+    });
+    (0..2).for_each(|at| await_health(&places[at], "HISTORY_LOST", true));
+    let _with = places[2].start();
+    (0..2).for_each(|at| await_health(&places[at], "HISTORY_", false));
+    assert_eq!(everything(ports[0]), expected);
+}
+
+/// Two stopped brokers, restored from a backup with 200 ended instances, and their REST ports.
+fn restored_with_deferred_history_at(late: usize) -> (Cluster, Vec<u16>) {
     let mut cluster = Cluster::new(2, 1, 2);
     cluster.set("ZEEBE_CLOCK_CONTROLLED", "true");
     let ports: Vec<u16> = cluster.places.iter_mut().map(Place::serve_rest).collect();
     let brokers = cluster.start();
-    let (first, late) = (&cluster.places[0], &cluster.places[1]);
+    let first = &cluster.places[0];
     deploy(first);
     (0..2).for_each(|_| orders(ports[0]));
     let offset = json!({ "offsetMilli": 120_000 }).to_string();
@@ -52,8 +120,15 @@ fn history_that_the_store_has_lost_comes_from_a_complete_replica() {
     drop(brokers);
 
     cluster.places.iter().for_each(Place::lose_data);
-    first.skep(&["restore", "offline", "--backupId=1"]);
-    late.skep(&["restore", "offline", "--backupId=1", "--defer-history"]);
+    cluster.places[1 - late].skep(&["restore", "offline", "--backupId=1"]);
+    cluster.places[late].skep(&["restore", "offline", "--backupId=1", "--defer-history"]);
+    (cluster, ports)
+}
+
+#[test]
+fn history_that_the_store_has_lost_comes_from_a_complete_replica() {
+    let (cluster, ports) = restored_with_deferred_history_at(1);
+    let (first, late) = (&cluster.places[0], &cluster.places[1]);
     let chunks = backup_files(first, "chunks").into_iter();
     let largest = chunks.max_by_key(|it| it.metadata().unwrap().len());
     std::fs::remove_file(largest.unwrap()).unwrap();
@@ -71,12 +146,63 @@ fn history_that_the_store_has_lost_comes_from_a_complete_replica() {
             .ok_or_else(|| format!("{own:?}"))
     });
     await_health(late, "HISTORY_MISSING", false);
+    await_all_ended(ports[1]);
+}
+
+fn await_all_ended(port: u16) {
     let ended = r#"{"filter": {"state": "COMPLETED"}, "page": {"limit": 1}}"#;
     eventually(|| {
-        let (_, found) = request(ports[1], "POST", "/v2/process-instances/search", ended);
+        let (_, found) = request(port, "POST", "/v2/process-instances/search", ended);
         found
             .contains("\"totalItems\":200")
             .then_some(())
             .ok_or(found)
     });
+}
+
+#[test]
+fn running_work_stays_restorable_while_backups_lack_the_index() {
+    let mut place = Place::new(1);
+    place.use_backup_defaults();
+    let port = place.serve_rest();
+    let broker = place.start();
+    deploy(&place);
+    start(port, 2);
+    place.take_backup(1);
+    assert_eq!(broker.stop(), Some(0));
+
+    // A file in the place of its directory keeps the index from opening.
+    let index = place.data().join("index/partition-1");
+    std::fs::remove_dir_all(&index).unwrap();
+    std::fs::write(&index, "").unwrap();
+    let broker = place.start();
+    complete(port, 2);
+    start(port, 3);
+    assert_backup_fails(&place, 2);
+    assert_eq!(broker.stop(), Some(0));
+
+    place.lose_data();
+    place.skep(&["restore", "offline"]);
+    let _broker = place.start();
+    let found = everything(port);
+    let states = found[0].as_array().unwrap().iter().map(|it| &it["state"]);
+    let expected = ["COMPLETED", "COMPLETED", "ACTIVE", "ACTIVE", "ACTIVE"];
+    assert_eq!(Vec::from_iter(states), expected);
+}
+
+#[test]
+fn a_search_goes_to_the_replica_that_has_all_history() {
+    // Broker 0 is the preferred leader.
+    let (cluster, ports) = restored_with_deferred_history_at(0);
+    let leader = &cluster.places[0];
+    // Files in the place of the staging directories keep the history from it.
+    std::fs::create_dir_all(leader.data().join("index")).unwrap();
+    for obstacle in ["index/partition-1.restoring", "partitions/1.index-part"] {
+        std::fs::write(leader.data().join(obstacle), "").unwrap();
+    }
+    let _brokers = cluster.start();
+    cluster.rebalance(0);
+    cluster.await_topology(0, |it| it.leader(1) == Some(0));
+    await_all_ended(ports[0]);
+    await_health(leader, "HISTORY_MISSING", true);
 }

@@ -5,6 +5,7 @@
 use std::path::Path;
 use std::time::Instant;
 
+use crate::backed_up_index::await_health;
 use crate::common::cluster::Cluster;
 use crate::common::{PAUSE, Place, TIMEOUT, free_port, repository, request};
 use serde_json::{Value, json};
@@ -109,7 +110,7 @@ pub fn damage(directory: &Path) {
 }
 
 #[test]
-fn a_damaged_index_stops_no_work_and_begins_anew() {
+fn a_damaged_index_stops_no_work_and_begins_anew_on_request() {
     let mut place = Place::without_store(1);
     let port = serve_rest(&mut place);
     let broker = place.start();
@@ -121,6 +122,11 @@ fn a_damaged_index_stops_no_work_and_begins_anew() {
     damage(&place.data().join("index"));
     let broker = place.start();
     instances.push(start(&place));
+    await_health(&place, "discardMissingHistory", true);
+    assert_eq!(broker.stop(), Some(0));
+
+    place.set("ZEEBE_BROKER_INDEX_DISCARDMISSINGHISTORY", "true");
+    let broker = place.start();
     let end = Instant::now() + TIMEOUT;
     let search = r#"{"filter": {"state": "ACTIVE"}}"#;
     while !request(port, "POST", "/v2/process-instances/search", search)

@@ -52,6 +52,8 @@ fn an_emptied_database_gets_its_history_from_the_archive_or_lists_a_gap() {
         assert_eq!(broker.stop(), Some(0));
         // As after its retention, only the database has the ended instance.
         std::fs::remove_dir_all(place.data().join("index")).unwrap();
+        let discards = (!has_archive).to_string();
+        place.set("ZEEBE_BROKER_INDEX_DISCARDMISSINGHISTORY", &discards);
         database.sql("DROP SCHEMA skep CASCADE");
         let _broker = place.start();
         let expected = if has_archive {

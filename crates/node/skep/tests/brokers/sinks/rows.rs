@@ -75,6 +75,7 @@ fn a_lost_index_keeps_true_dates_and_leaves_nothing_active() {
     post(port, keys[1], "cancellation");
     assert_eq!(broker.stop(), Some(0));
     std::fs::remove_dir_all(place.data().join("index")).unwrap();
+    place.set("ZEEBE_BROKER_INDEX_DISCARDMISSINGHISTORY", "true");
     let mut broker = place.start();
     database.restart();
     broker.await_line("gap in the export");
