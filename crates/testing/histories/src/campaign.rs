@@ -194,6 +194,10 @@ impl Arguments {
                 world.step(step)
             })?,
         }
+        if self.scenario.is_none() && self.program.is_none() {
+            let threat = world.choose_threat();
+            world.step(Operation::History(threat).into())?;
+        }
         match self.scenario {
             Some(Scenario::Costs) => world.check_costs()?,
             Some(Scenario::Size) => world.check_size()?,

@@ -35,8 +35,21 @@ pub struct Order {
 
 impl Order {
     pub const fn partition(&self) -> u64 {
-        self.key >> 51
+        partition(self.key)
     }
+}
+
+const fn partition(key: u64) -> u64 {
+    key >> 51
+}
+
+/// An acknowledged instance that has ended at once. The orders around it in the log of its partition
+/// tell which states have it.
+#[derive(Clone, Copy, Debug)]
+pub struct Receipt {
+    pub key: u64,
+    pub previous: Option<u32>,
+    pub next: u32,
 }
 
 #[derive(Default)]
@@ -45,6 +58,9 @@ pub struct Ledger {
     pub orders: BTreeMap<u32, Order>,
     /// The orders that were answered with a status that clients retry.
     pub refused: Orders,
+    pub receipts: Vec<Receipt>,
+    /// The history up to this order was rightly given up.
+    pub excused: u32,
     /// Every state that a cluster was seen in.
     states: BTreeSet<Orders>,
 }
@@ -60,6 +76,19 @@ impl Ledger {
         }
         self.orders.insert(number, order);
         Ok(())
+    }
+
+    /// Notes a receipt that came after the orders `before`, and before all others of `state`.
+    pub fn acknowledge_receipt(&mut self, key: u64, before: &Orders, state: &Orders) {
+        let is_beside = |number: &&u32| self.orders[number].partition() == partition(key);
+        if let Some(next) = state.difference(before).find(is_beside).copied() {
+            let previous = before.iter().rfind(is_beside).copied();
+            self.receipts.push(Receipt {
+                key,
+                previous,
+                next,
+            });
+        }
     }
 
     /// Drops the orders whose outcome is unknown: they may exist or not. Refused ones must not.

@@ -43,6 +43,12 @@ impl World {
             {
                 waiting_since = Instant::now();
             }
+            if self.may_lack_history()
+                && waiting_since.elapsed() > PATIENCE
+                && self.discard_history()?
+            {
+                waiting_since = Instant::now();
+            }
             condition(self)
         });
         result.inspect_err(|_| println!("    health: {:#?}", self.primary.problems()))
@@ -84,6 +90,21 @@ impl World {
             follow(advice, path, json!({}))
                 || path.ends_with("recover") && follow(advice, path, json!({"force": true}))
         })
+    }
+
+    /// Gives up history, if health names that way out. Returns whether it does.
+    fn discard_history(&mut self) -> Check<bool> {
+        let is_named = |it: &String| it.contains("discardMissingHistory");
+        let site = &mut self.primary;
+        if site.settings.discards_history || !site.problems().iter().any(is_named) {
+            return Ok(false);
+        }
+        println!("    {} the operator gives up history", now_ms());
+        (site.settings.discards_history, self.faults.has_discarded) = (true, true);
+        let running = Vec::from_iter(site.running());
+        site.kill(running.clone());
+        site.start(running)?;
+        Ok(true)
     }
 
     /// Follows advice that needs a restart. Returns whether there was any.

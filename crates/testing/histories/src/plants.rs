@@ -21,7 +21,7 @@ const fn plant(name: &'static str, bug: Bug) -> Plant {
     }
 }
 
-pub static PLANTS: [Plant; 24] = [
+pub static PLANTS: [Plant; 28] = [
     Plant {
         name: "early-vote",
         bug: None,
@@ -75,4 +75,8 @@ pub static PLANTS: [Plant; 24] = [
     plant("drained-before-fence", Bug::DrainedBeforeFence),
     plant("unanswered-commit-lifts", Bug::UnansweredCommitLifts),
     plant("lost-promotion-repeated", Bug::LostPromotionRepeated),
+    plant("outage-costs-history", Bug::OutageCostsHistory),
+    plant("damage-costs-history", Bug::DamageCostsHistory),
+    plant("absent-not-awaited", Bug::AbsentNotAwaited),
+    plant("deferred-forgotten", Bug::DeferredForgotten),
 ];

@@ -8,6 +8,7 @@ use crate::checks::promises::backup;
 use crate::operations::Operation::*;
 use crate::operations::copies::{self, Origin, Purpose};
 use crate::operations::damage::Object;
+use crate::operations::history::Threat;
 use crate::operations::scaling::{Change, Disturbance};
 use crate::operations::standby::RoleChange;
 use crate::operations::volumes::Volume;
@@ -19,6 +20,10 @@ use crate::settings::{Retention, Settings};
 pub const FIRST: BackupId = BackupId::new(100);
 /// The id of the first base backup.
 pub const BASE: BackupId = BackupId::new(0).next_base();
+const INDEX_DAMAGE: Operation = Damage {
+    object: Object::IndexChunk,
+    deletes: false,
+};
 const DELAYED_STANDBY: Operation = AddStandby {
     brokers: 1,
     delay_ms: 5_000,
@@ -36,6 +41,10 @@ pub enum Scenario {
     WrongClock,
     Encryption,
     DamagedIndex,
+    IndexDuringOutage,
+    FlippedBit,
+    AbsentIndex,
+    DeferredRestore,
     DelayedStandby,
     StandbyAfterLoss,
     TwoPromotions,
@@ -86,6 +95,7 @@ pub fn settings(scenario: Scenario, seed: u64) -> Settings {
         Scenario::RepeatedRestore
             | Scenario::Repair
             | Scenario::Rollback
+            | Scenario::AbsentIndex
             | Scenario::Costs
             | Scenario::Progress
             | Scenario::LastReplica
@@ -160,14 +170,11 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         ],
         Scenario::WrongClock => vec![Backup, Skew { ms: -60_000 }, restore(1), Backup],
         Scenario::Encryption => vec![encrypt(Some(1)), encrypt(None)],
-        Scenario::DamagedIndex => vec![
-            Backup,
-            DeleteBackup(BASE),
-            Damage {
-                object: Object::IndexChunk,
-                deletes: false,
-            },
-        ],
+        Scenario::DamagedIndex => vec![Backup, DeleteBackup(BASE), INDEX_DAMAGE],
+        Scenario::IndexDuringOutage => vec![History(Threat::StoreOutage)],
+        Scenario::FlippedBit => vec![History(Threat::FlippedBit(None))],
+        Scenario::AbsentIndex => vec![History(Threat::AbsentBroker(seed as usize % 3))],
+        Scenario::DeferredRestore => vec![History(Threat::DeferredRestore { has_outage: true })],
         Scenario::DelayedStandby => vec![DELAYED_STANDBY, Work, Work],
         Scenario::StandbyAfterLoss => vec![Backup, standby, back, Replace([Volume::Empty; 3])],
         Scenario::TwoPromotions => vec![standby, ChangeRoles(RoleChange::PromoteBoth)],

@@ -9,6 +9,8 @@ use skep_config::{BrokerConfig, ConfigError, Source};
 use crate::platform::Variables;
 
 pub const ARCHIVE_INTERVAL: Duration = Duration::from_secs(1);
+/// The setting that gives up history, without the common prefix.
+pub const DISCARD: &str = "INDEX_DISCARDMISSINGHISTORY";
 pub const HOUR_MS: u64 = 3_600_000;
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -26,6 +28,7 @@ pub struct Settings {
     pub has_default_intervals: bool,
     pub scheduled: bool,
     pub index_backup: bool,
+    pub discards_history: bool,
     /// The number of the encryption key.
     pub key: Option<u8>,
     pub retention: Retention,
@@ -119,6 +122,7 @@ impl Settings {
                 when(self.cleans_up, "PT20S"),
             ),
             ("INDEX_BACKUP", Some(self.index_backup.to_string())),
+            (DISCARD, when(self.discards_history, "true")),
             ("STANDBY_ENABLED", when(self.standby, "true")),
             (
                 "STANDBY_DELAY",

@@ -273,6 +273,12 @@ impl Site {
             .collect()
     }
 
+    /// Whether a broker has the condition with this code, of any severity.
+    pub fn reports(&self, code: &str) -> bool {
+        let of = |broker| self.health_details::<Condition>(broker, "conditions");
+        self.running().flat_map(of).any(|it| it.code == code)
+    }
+
     fn health_details<T: DeserializeOwned>(&self, broker: usize, name: &str) -> Vec<T> {
         let health = self
             .management(broker)
@@ -344,7 +350,7 @@ impl Site {
     }
 }
 
-fn instance_key(entity: &Value) -> Check<u64> {
+pub fn instance_key(entity: &Value) -> Check<u64> {
     Ok(entity["processInstanceKey"]
         .as_str()
         .unwrap_or_default()

@@ -21,6 +21,9 @@ use crate::settings::Settings;
 use crate::site::Site;
 use crate::violation::{Check, ensure, eventually};
 
+/// The instances that end in a step. More would only slow large clusters down.
+const RECEIPTS_MAX: u8 = 3;
+
 /// What has happened that entitles the product to a refusal.
 #[derive(Default)]
 pub struct Faults {
@@ -30,6 +33,10 @@ pub struct Faults {
     pub damage: bool,
     pub history_damage: bool,
     pub index_damage: bool,
+    /// An index on a broker's disk was damaged or removed.
+    pub local_index: bool,
+    /// The operator has given up history.
+    pub has_discarded: bool,
 }
 
 /// What the current step may cause, and what was reported during it.
@@ -40,6 +47,7 @@ pub struct Incident {
     /// The operator has restored a quorum, and so asked for the loss.
     pub is_deliberate: bool,
     pub has_injection: bool,
+    pub defers_history: bool,
     /// The number of timelines that must begin, if it is certain.
     pub timelines: Option<usize>,
     pub reports: BTreeSet<String>,
@@ -186,17 +194,27 @@ impl World {
             );
         }
         self.check_store()?;
+        self.check_history()?;
+        self.primary.settings.discards_history = false;
         self.check_exports()?;
         self.check_standby()
     }
 
     /// Has the primary acknowledge an order on each partition.
     pub fn work(&mut self) -> Check<Orders> {
+        self.work_after(0, "")
+    }
+
+    /// The same after some receipts with a text.
+    pub fn work_after(&mut self, receipts: u8, text: &str) -> Check<Orders> {
         let (mut created, mut partitions) = (Orders::new(), BTreeSet::new());
         self.attend(
             |World {
                  primary, ledger, ..
              }| {
+                let before = primary.orders.clone();
+                // The outcome of a failed one is unknown, so the ledger does without it.
+                let keys = Vec::from_iter((0..receipts).flat_map(|_| primary.issue_receipt(text)));
                 for _ in 0..primary.settings.partitions {
                     let number = match primary.order(ledger) {
                         Err(violation) => return Ok(Err(violation)),
@@ -207,6 +225,9 @@ impl World {
                     };
                     created.insert(number);
                     partitions.insert(ledger.orders[&number].partition());
+                }
+                for key in keys {
+                    ledger.acknowledge_receipt(key, &before, &primary.orders);
                 }
                 ensure!(
                     partitions.len() >= usize::from(primary.settings.partitions),
@@ -233,7 +254,12 @@ impl World {
     /// Compares the primary's orders with the ledger, and returns those that it has lost.
     pub fn check_present(&mut self) -> Check<Orders> {
         self.await_ready()?;
-        let created = self.work()?;
+        // Before the search, it is not known which orders precede a receipt.
+        let receipts = match self.incident.may_lose {
+            true => 0,
+            false => self.primary.settings.partitions.min(RECEIPTS_MAX),
+        };
+        let created = self.work_after(receipts, "")?;
         let found = self.attend(
             |World {
                  primary,

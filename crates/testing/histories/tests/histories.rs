@@ -231,6 +231,18 @@ fn planted_bugs_of_backups_are_found() {
 }
 
 #[test]
+fn planted_losses_of_history_are_found() {
+    for (scenario, bug) in [
+        ("index-during-outage", "outage-costs-history"),
+        ("flipped-bit", "damage-costs-history"),
+        ("absent-index", "absent-not-awaited"),
+        ("deferred-restore", "deferred-forgotten"),
+    ] {
+        assert_finds(scenario, &[(bug, "history")]);
+    }
+}
+
+#[test]
 fn planted_bugs_of_standbys_are_found() {
     assert_finds("delayed-standby", &[("delay-overshot", "delay")]);
     assert_finds(

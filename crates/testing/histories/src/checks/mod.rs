@@ -2,6 +2,7 @@
 
 pub mod costs;
 mod first_change;
+mod history;
 pub mod promises;
 pub mod restorer;
 pub mod size;

@@ -16,7 +16,7 @@ use skep_system::clock::now_ms;
 use crate::ledger::{Orders, tags};
 use crate::operations::volumes::erase;
 use crate::platform::Variables;
-use crate::settings::encryption_key;
+use crate::settings::{DISCARD, encryption_key};
 use crate::violation::{Check, ensure};
 use crate::world::World;
 
@@ -108,16 +108,16 @@ impl World {
     /// `skep restore offline` into an emptied volume.
     pub fn restore_offline(
         &self,
-        variables: Variables,
+        mut variables: Variables,
         store: &BlobRef,
         selection: Selection,
     ) -> Check<Result<(), RestoreError>> {
-        let config = crate::settings::parse(variables)?;
+        let config = crate::settings::parse(variables.clone())?;
         erase(&config.data.directory)?;
         let request = RestoreRequest {
             keeps_identity: false,
             patience: std::time::Duration::ZERO,
-            defers_history: false,
+            defers_history: self.incident.defers_history,
             layout: LayoutSource::InEffect,
             point: selection.point.into(),
             timeline: selection.timeline,
@@ -125,7 +125,17 @@ impl World {
             dry_run: false,
         };
         let restoring = restore(&config, store, &request, Arc::new(Silent), Cancel::new());
-        Ok(self.runtime.block_on(restoring).map(drop))
+        let restored = self.runtime.block_on(restoring).map(drop);
+        let discard = (format!("ZEEBE_BROKER_{DISCARD}"), "true".to_owned());
+        let is_advised = |it: &RestoreError| it.to_string().contains("discardMissingHistory");
+        if self.faults.index_damage
+            && restored.as_ref().is_err_and(is_advised)
+            && !variables.contains(&discard)
+        {
+            variables.push(discard);
+            return self.restore_offline(variables, store, selection);
+        }
+        Ok(restored)
     }
 
     /// Whatever is restored must be a state that a cluster had, and not later than was asked for.

@@ -49,6 +49,7 @@ pub enum Kind {
     Standby,
     Scaling,
     Ownership,
+    History,
 }
 
 impl World {
@@ -60,6 +61,7 @@ impl World {
             (Kind::Standby, self.standby_operations()),
             (Kind::Scaling, self.scaling_operations()),
             (Kind::Ownership, self.ownership_operations()),
+            (Kind::History, self.history_operations(focus)),
         ];
         let weighted = Vec::from_iter(kinds.into_iter().flat_map(|(kind, operations)| {
             let factor = if focus.contains(&kind) { 10 } else { 1 };
@@ -258,6 +260,15 @@ impl World {
             ),
             (when(has_network, 12), Operation::ChangeAddresses),
         ]
+    }
+
+    /// Every simulated history also ends with one of these.
+    fn history_operations(&mut self, focus: &[Kind]) -> Vec<(u32, Operation)> {
+        let is_drawn = self.stresses_ownership || focus.contains(&Kind::History);
+        match is_drawn && self.platform.simulation().is_some() {
+            true => vec![(25, Operation::History(self.choose_threat()))],
+            false => Vec::new(),
+        }
     }
 
     fn scaling_operations(&mut self) -> Vec<(u32, Operation)> {

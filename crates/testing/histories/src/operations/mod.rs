@@ -4,6 +4,7 @@
 pub mod choice;
 pub mod copies;
 pub mod damage;
+pub mod history;
 mod network;
 mod restores;
 mod routine;
@@ -48,6 +49,7 @@ pub enum Operation {
         object: damage::Object,
         deletes: bool,
     },
+    History(history::Threat),
     /// All volumes are lost and restored, possibly in another shape.
     Restore {
         selection: Selection,
@@ -132,6 +134,7 @@ impl World {
             Operation::RotateKey => self.rotate_key()?,
             Operation::CopyOffSite => self.copy_off_site()?,
             Operation::Damage { object, deletes } => self.damage(object, deletes)?,
+            Operation::History(threat) => self.threaten_history(threat)?,
             Operation::Restore {
                 selection,
                 brokers,

@@ -77,7 +77,7 @@ impl World {
             Ok(kept()? != before)
         })?;
         ensure!(
-            has_switched || self.incident.has_injection,
+            has_switched || self.incident.has_injection || self.faults.index_damage,
             "operation",
             "{response:?}, {:?}",
             admin.get::<Value>("/v2/restore")
