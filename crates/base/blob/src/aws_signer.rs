@@ -28,12 +28,13 @@ impl AwsSigner {
         let mut config = S3Config::new("unused");
         config.region = Some(region.to_owned());
         config.retries_max = 1;
-        let environment = with_profile(
-            &config,
-            AmazonS3Builder::from_env(),
-            &Profiles::of_environment(),
+        let profiles = Profiles::of_environment();
+        let environment = with_profile(&config, AmazonS3Builder::from_env(), &profiles)?;
+        let connector = Connector::trusting(
+            profiles.authorities(),
+            config.api_call_timeout,
+            Checksum::None,
         )?;
-        let connector = Connector::of_store(config.api_call_timeout, Checksum::None)?;
         let client = builder(&config, environment)
             .with_http_connector(connector)
             .build()?;

@@ -1,9 +1,10 @@
 //! Adapts the HTTP client to `object_store`, for all clouds.
 //!
 //! Trusted certificates: the system's, or those in `SSL_CERT_FILE` / `SSL_CERT_DIR`; without any
-//! (in a minimal container), the compiled-in list of Mozilla.
+//! (in a minimal container), the compiled-in list of Mozilla. AWS's CA bundle replaces them for S3.
 
 use std::io;
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -19,7 +20,9 @@ use object_store::client::{
     HttpResponseBody, HttpService,
 };
 use object_store::{BackoffConfig, ClientOptions, RetryConfig};
-use skep_http_client::{Client, Error, ErrorKind, Protocol, Proxies, ProxyUse, Tls};
+use skep_http_client::{
+    Client, ClientIdentity, Error, ErrorKind, Protocol, Proxies, ProxyUse, Tls,
+};
 
 use crate::answers;
 
@@ -68,13 +71,34 @@ impl Connector {
         call_timeout: Duration,
         checksum: Checksum,
     ) -> object_store::Result<Self> {
+        Self::trusting(None, call_timeout, checksum)
+    }
+
+    /// The same with only the certificate authorities in this file, if there is one.
+    pub(crate) fn trusting(
+        authorities: Option<PathBuf>,
+        call_timeout: Duration,
+        checksum: Checksum,
+    ) -> object_store::Result<Self> {
         // A third for each attempt, so that a silent connection leaves time for another one. It
         // limits an attempt up to the response's headers.
         let attempt_timeout = call_timeout / 3;
         let connect_timeout = CONNECT_TIMEOUT.min(attempt_timeout);
-        let tls = Tls::of_public_servers(Protocol::Http1);
+        let (store, tls) = match authorities {
+            None => ("TLS", Tls::of_public_servers(Protocol::Http1)),
+            authorities => {
+                let identity = ClientIdentity {
+                    authorities,
+                    own: None,
+                };
+                (
+                    "AWS_CA_BUNDLE or ca_bundle",
+                    Tls::of_client(&identity, Protocol::Http1),
+                )
+            }
+        };
         let tls = tls.map_err(|source| object_store::Error::Generic {
-            store: "TLS",
+            store,
             source: source.into(),
         })?;
         let proxies = Proxies::from_env(ProxyUse::All);

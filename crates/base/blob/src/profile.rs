@@ -21,16 +21,33 @@ const UNSUPPORTED: [&str; 4] = [
     "sso_start_url",
 ];
 
-/// Why the keys of a profile cannot be used.
+/// Why the environment's credentials cannot be used.
 #[derive(Debug, thiserror::Error)]
-#[error(
-    "the AWS profile '{profile}' has neither an access key nor a web identity in {files}. Others \
-     are not read: put what 'aws configure export-credentials --profile {profile}' prints into the environment, or set \
-     s3.accessKey and s3.secretKey"
-)]
-pub struct ProfileError {
-    profile: String,
-    files: String,
+pub enum ProfileError {
+    /// The profile gets its keys in a way that needs AWS' own tools.
+    #[error(
+        "the AWS profile '{profile}' has neither an access key nor a web identity in {files}. Others \
+         are not read: put what 'aws configure export-credentials --profile {profile}' prints into the environment, or set \
+         s3.accessKey and s3.secretKey"
+    )]
+    Unsupported {
+        /// Its name.
+        profile: String,
+        /// The files that were read.
+        files: String,
+    },
+    /// The client would ignore the container's credentials, and use the machine's role.
+    #[error(
+        "AWS_CONTAINER_CREDENTIALS_FULL_URI needs AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE. AWS_CONTAINER_AUTHORIZATION_TOKEN \
+         is not read: put the token into a file, or set s3.accessKey and s3.secretKey"
+    )]
+    ContainerToken,
+    /// Only the machine's role is left, and it must not be used.
+    #[error(
+        "there are no AWS credentials, and AWS_EC2_METADATA_DISABLED forbids asking for the machine's role. Set \
+         s3.accessKey and s3.secretKey, AWS_ACCESS_KEY_ID or AWS_PROFILE"
+    )]
+    MetadataDisabled,
 }
 
 /// How a profile gets its keys.
@@ -82,6 +99,10 @@ pub(crate) struct Profiles {
     pub(crate) credentials: PathBuf,
     /// `AWS_CONFIG_FILE`, or the default path of that file.
     pub(crate) config: PathBuf,
+    /// `AWS_CA_BUNDLE`.
+    pub(crate) ca_bundle: Option<String>,
+    /// `AWS_EC2_METADATA_DISABLED`.
+    pub(crate) is_metadata_disabled: bool,
 }
 
 impl Profiles {
@@ -93,7 +114,16 @@ impl Profiles {
             chosen: variable("AWS_PROFILE"),
             credentials: file("AWS_SHARED_CREDENTIALS_FILE", ".aws/credentials"),
             config: file("AWS_CONFIG_FILE", ".aws/config"),
+            ca_bundle: variable("AWS_CA_BUNDLE"),
+            is_metadata_disabled: variable("AWS_EC2_METADATA_DISABLED")
+                .is_some_and(|value| value.eq_ignore_ascii_case("true")),
         }
+    }
+
+    /// The file with the certificate authorities that replace the system's.
+    pub(crate) fn authorities(&self) -> Option<PathBuf> {
+        let file = self.ca_bundle.clone().or_else(|| self.setting("ca_bundle"));
+        file.map(PathBuf::from)
     }
 
     /// The identity of the selected profile or, without one, of the profile `default`, if it has
@@ -115,7 +145,7 @@ impl Profiles {
         let identity = self.keys().map(renewed).or_else(web_identity);
         let is_unsupported = || UNSUPPORTED.iter().any(|key| self.anywhere(key).is_some());
         if identity.is_none() && (self.chosen.is_some() || is_unsupported()) {
-            return Err(ProfileError {
+            return Err(ProfileError::Unsupported {
                 profile: self.profile().to_owned(),
                 files: format!(
                     "{} or {}",
@@ -188,6 +218,7 @@ mod tests {
             chosen: chosen.map(str::to_owned),
             credentials: directory.join("credentials"),
             config: directory.join("config"),
+            ..Profiles::default()
         }
     }
 

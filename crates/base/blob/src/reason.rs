@@ -87,6 +87,8 @@ impl Answer {
             _ if self.no_credentials && (self.connection || is_server_error(e)) => {
                 BlobErrorKind::Unreachable
             }
+            // STS could not reach the identity provider, and says so with status 400.
+            _ if code == "IDPCommunicationError" => BlobErrorKind::Unreachable,
             _ if self.no_credentials => BlobErrorKind::Unauthorized,
             _ if self.is_locked() => BlobErrorKind::Locked,
             // The status is 403, as for a wrong key, or 409.
@@ -449,6 +451,19 @@ mod tests {
             assert_eq!(answer.kind(&e), BlobErrorKind::Unauthorized);
             assert!(answer.text().contains(advice), "{answer:?}");
         }
+    }
+
+    #[test]
+    fn an_unreachable_identity_provider_is_no_refusal() {
+        let source = generic("status code: 400: <Code>IDPCommunicationError</Code>");
+        let e = object_store::Error::Generic {
+            store: "credentials",
+            source: Box::new(NoCredentials(source)),
+        };
+        assert_eq!(
+            Answer::of(Provider::S3, &e).kind(&e),
+            BlobErrorKind::Unreachable
+        );
     }
 
     #[test]

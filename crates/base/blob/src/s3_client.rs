@@ -32,7 +32,11 @@ pub(crate) fn clients(
         environment = environment.with_metadata_endpoint(endpoint.trim_end_matches('/'));
     }
     let environment = with_profile(config, environment, profiles)?;
-    let connector = Connector::of_store(config.api_call_timeout, Checksum::None);
+    let connector = Connector::trusting(
+        profiles.authorities(),
+        config.api_call_timeout,
+        Checksum::None,
+    );
     Ok(connector.and_then(|connector| clients_with(config, environment, connector)))
 }
 
@@ -85,7 +89,20 @@ pub(crate) fn with_profile(
         return Ok(environment);
     }
     Ok(match profiles.identity()? {
-        None => environment,
+        // The client falls back to the machine's role in silence.
+        None => match [
+            AmazonS3ConfigKey::ContainerCredentialsRelativeUri,
+            AmazonS3ConfigKey::ContainerCredentialsFullUri,
+            AmazonS3ConfigKey::ContainerAuthorizationTokenFile,
+        ]
+        .map(|key| has(&environment, &[key]))
+        {
+            [false, true, false] => return Err(ProfileError::ContainerToken),
+            [false, false, _] if profiles.is_metadata_disabled => {
+                return Err(ProfileError::MetadataDisabled);
+            }
+            _ => environment,
+        },
         Some(Identity::Keys(keys)) => environment.with_credentials(keys),
         Some(Identity::Web {
             token_file,
@@ -364,6 +381,7 @@ mod tests {
             chosen: Some("backup".to_owned()),
             config: directory.path().join("config"),
             credentials,
+            ..Profiles::default()
         };
         let given = config(true, Some("https://s3.example.com"));
         let of_environment = S3Config {
@@ -382,6 +400,57 @@ mod tests {
             let sent = put(config, environment).await;
             let expected = format!("Credential={signs}/");
             assert!(sent.authorization.contains(&expected), "{sent:?}");
+        }
+    }
+
+    #[test]
+    fn the_role_of_the_machine_never_replaces_other_settings() {
+        use AmazonS3ConfigKey::{ContainerAuthorizationTokenFile, ContainerCredentialsFullUri};
+        let given = config(true, Some("http://127.0.0.1"));
+        let of_environment = S3Config {
+            credentials: Credentials::Environment,
+            ..given.clone()
+        };
+        let profiles = Profiles {
+            is_metadata_disabled: true,
+            ..Profiles::default()
+        };
+        let refusal = |config, environment| with_profile(config, environment, &profiles).err();
+        let none = AmazonS3Builder::new();
+        let container = (none.clone()).with_config(ContainerCredentialsFullUri, "http://127.0.0.1");
+        let complete = (container.clone()).with_config(ContainerAuthorizationTokenFile, "token");
+        assert!(refusal(&given, none.clone()).is_none());
+        assert!(refusal(&of_environment, complete).is_none());
+        let refused = [none, container].map(|environment| refusal(&of_environment, environment));
+        assert!(
+            matches!(
+                refused,
+                [
+                    Some(ProfileError::MetadataDisabled),
+                    Some(ProfileError::ContainerToken)
+                ]
+            ),
+            "{refused:?}"
+        );
+    }
+
+    #[test]
+    fn a_ca_bundle_that_cannot_be_read_is_refused_by_name() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("config");
+        std::fs::write(&file, "[default]\nca_bundle = /missing/profile.pem\n").unwrap();
+        for (variable, used) in [(None, "profile.pem"), (Some("/missing/set.pem"), "set.pem")] {
+            let profiles = Profiles {
+                config: file.clone(),
+                ca_bundle: variable.map(str::to_owned),
+                ..Profiles::default()
+            };
+            let opened = clients(&config(true, Some("https://127.0.0.1")), &profiles).unwrap();
+            let refusal = opened.err().unwrap().to_string();
+            assert!(
+                refusal.contains("AWS_CA_BUNDLE") && refusal.contains(used),
+                "{refusal}"
+            );
         }
     }
 
@@ -455,9 +524,9 @@ mod tests {
         let text = format!("[default]\nrole_arn=arn:role\nweb_identity_token_file={token}\n");
         std::fs::write(&files, text).unwrap();
         let profiles = Profiles {
-            chosen: None,
             credentials: directory.path().join("credentials"),
             config: files,
+            ..Profiles::default()
         };
         for environment in [variables, service] {
             let environment = with_profile(&config, environment, &profiles).unwrap();

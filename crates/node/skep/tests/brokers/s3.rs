@@ -194,7 +194,8 @@ fn backup_over_https_needs_a_trusted_certificate() {
     assert_eq!(code, 3, "{text}");
     assert!(text.contains("SSL_CERT_FILE"), "{text}");
 
-    place.set("SSL_CERT_FILE", certificate_file.to_str().unwrap());
+    // It takes precedence.
+    place.set("AWS_CA_BUNDLE", certificate_file.to_str().unwrap());
     place.skep(&["restore", "--backupId=1"]);
     let broker = place.start();
     let worked = place.skep(&["work", "payment", "--idle", "2s"]);

@@ -54,3 +54,6 @@ pub(super) const ANSWER_WAIT: Duration = Duration::from_secs(8);
 
 const _: () = assert!(STEP_WAIT.as_millis() < STEP_TIMEOUT.as_millis());
 const _: () = assert!(STEP_TIMEOUT.as_millis() < HOLD.as_millis());
+
+/// How often a role change probes the store. One lost answer must not refuse it.
+pub(super) const PROBE_ATTEMPTS: u32 = 3;

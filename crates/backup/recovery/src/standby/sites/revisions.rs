@@ -9,7 +9,7 @@ use skep_blob::{BlobRef, probe};
 use skep_system::clock::{Clock, process_nonce};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::standby::sites::limits::{AMEND_ATTEMPTS, POLL, STORE_TIMEOUT};
+use crate::standby::sites::limits::{AMEND_ATTEMPTS, POLL, PROBE_ATTEMPTS, STORE_TIMEOUT};
 
 /// 32 random hexadecimal digits.
 pub(super) fn random_id() -> String {
@@ -61,7 +61,13 @@ impl Revisions {
 
     /// Whether concurrent changes have one winner. Fails if the store cannot be written.
     pub(super) async fn is_atomic(&self) -> Result<bool, String> {
-        match bounded(probe(&*self.store, &random_id())).await {
+        // The client repeats no conditional write whose answer was lost.
+        let retry = RetryPolicy {
+            attempts_max: PROBE_ATTEMPTS,
+            ..RetryPolicy::default()
+        };
+        let probing = retry.run(|| async { probe(&*self.store, &random_id()).await });
+        match bounded(probing).await {
             Ok(capabilities) => Ok(capabilities.conditional_put),
             Err(error) => Err(format!("the backup store cannot be written: {error}")),
         }

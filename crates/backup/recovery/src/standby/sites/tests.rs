@@ -14,13 +14,14 @@ use skep_admin::standby_steps::Step;
 use skep_backup::RetryPolicy;
 use skep_backup::history::{Cause, Head, other_part};
 use skep_backup::testkit::{Bug, simulate};
-use skep_blob::testkit::{Fault, Op, Plan};
+use skep_blob::testkit::{Fault, FaultyBlobStore, Op, Plan};
 use skep_blob::{BlobErrorKind, BlobStore, MasterKey, MemoryBlobStore, SealedStore};
 use skep_protocol::Fence;
 use skep_system::clock::SystemClock;
 use tokio::time::{sleep, timeout};
 
 use super::messages::{Confirmation, Drained, Offer, Ready, Request, peek};
+use super::revisions::Revisions;
 use super::{Heartbeat, SUPERSEDED, Watch, WatchOptions};
 use world::{LOG, PROMOTE, World, pass};
 
@@ -514,5 +515,18 @@ fn data_that_needs_the_store_is_not_promoted_without_it_or_later() {
         );
         pass(10).await;
         assert!(world.facts().sealed.is_empty());
+    });
+}
+
+#[test]
+fn one_lost_answer_does_not_fail_the_probe_of_a_role_change() {
+    run(None, async {
+        let memory = Arc::new(MemoryBlobStore::new());
+        let store = Arc::new(FaultyBlobStore::new(
+            memory,
+            Plan::Nth(0, Fault::LoseAnswer),
+        ));
+        let clock = Arc::new(SystemClock);
+        assert_eq!(Revisions { store, clock }.is_atomic().await, Ok(true));
     });
 }
