@@ -22,8 +22,8 @@ use futures::StreamExt;
 use open::open_for_broker;
 use skep_backup::RetryPolicy;
 use skep_backup::history::refresh_caches;
-use skep_blob::{BlobRef, GuardedStore, probe, refuse_if_sealed};
-use skep_config::{BackupStoreConfig, BrokerConfig};
+use skep_blob::{BlobRef, GuardedStore, is_write_once, probe, refuse_if_sealed};
+use skep_config::{BackupConfig, BackupStoreConfig, BrokerConfig};
 use skep_data_dir::{DataDirState, inspect_data_dir};
 use skep_ownership::Access;
 use skep_system::backoff::Backoff;
@@ -50,8 +50,9 @@ const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 const PROBE_PAUSE_MIN: Duration = Duration::from_secs(5);
 const PROBE_PAUSE_MAX: Duration = Duration::from_secs(60);
 
-/// Ordinary operation would hide this until the cluster needs its backups.
-const WRITE_ONCE: &str = "The backup store refuses to overwrite objects, so backups would end with the first restore or promotion. Use a bucket that protects versions instead of a write-once one, and allow overwriting; 'skep backup check-store' names the cause";
+/// Ordinary operation would hide this until the cluster needs its backups. A broker without data
+/// refuses to start; one that may be serving reports it.
+const WRITE_ONCE: &str = "The backup store refuses to overwrite objects, so backups would end with the first restore or promotion. Instead of a write-once bucket (a retention policy, an immutable container or a bucket lock), use one that keeps versions or deleted objects, and allow overwriting. 'skep backup check-store' names the cause, and 'skep backup copy' brings existing backups to another bucket";
 
 /// The backup store of a broker.
 #[derive(Clone, Debug)]
@@ -90,7 +91,7 @@ pub async fn open_configured_store(
         opened => opened?,
     };
     if found == DataDirState::Empty
-        && let Some(reason) = blamed_configuration(store).await
+        && let Some(reason) = blamed_configuration(store, &config.backup).await
     {
         return Err(refused(store, reason));
     }
@@ -120,15 +121,20 @@ fn refused(store: &BackupStoreConfig, reason: String) -> SetupError {
 }
 
 /// Asks a cloud once, with a short timeout, whether credentials, bucket and certificate can be
-/// valid.
-async fn blamed_configuration(store: &BackupStoreConfig) -> Option<String> {
-    if matches!(store, BackupStoreConfig::Filesystem(_)) {
+/// valid, and whether it lets objects be overwritten.
+async fn blamed_configuration(config: &BackupStoreConfig, backup: &BackupConfig) -> Option<String> {
+    if matches!(config, BackupStoreConfig::Filesystem(_)) {
         return None;
     }
-    let store = open_store(store, Purpose::Ask).ok()?;
+    let store = open_store(config, Purpose::Ask).ok()?;
     let answer = timeout(FIRST_ANSWER_TIMEOUT, store.list("probe").next()).await;
-    let error = answer.ok()??.err()?;
-    error.blames_configuration().then(|| error.to_string())
+    if let Some(Err(error)) = answer.ok()? {
+        return error.blames_configuration().then(|| error.to_string());
+    }
+    let bucket = open::open_bucket(config, backup)?;
+    let nonce = format!("{:016x}", process_nonce());
+    let answer = timeout(FIRST_ANSWER_TIMEOUT, is_write_once(&*bucket, &nonce)).await;
+    answer.ok()?.then(|| WRITE_ONCE.to_owned())
 }
 
 /// The last problem of the store, unless it has been resolved since.

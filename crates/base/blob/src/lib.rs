@@ -79,7 +79,7 @@ pub use mixed::{EncryptionGuard, hidden_backups, refuse_if_sealed, refuse_plain_
 pub use object_lock::{LockMode, ObjectLock};
 pub use pace::due;
 pub use path::{BasePath, InvalidPath};
-pub use probe::{Capabilities, probe};
+pub use probe::{Capabilities, is_write_once, probe};
 pub use profile::ProfileError;
 pub use read_only::ReadOnlyStore;
 pub use s3::{Credentials, S3Config, S3ConfigError, S3Encryption};

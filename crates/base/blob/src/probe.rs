@@ -66,6 +66,22 @@ async fn probe_at(store: &dyn BlobStore, path: &str, nonce: &str) -> Result<Capa
     })
 }
 
+/// Whether the store accepts a new object at `probe/{nonce}`, but refuses to replace it. This takes
+/// three requests. Any other failure leaves the question open, and counts as no.
+pub async fn is_write_once(store: &dyn BlobStore, nonce: &str) -> bool {
+    let (path, content) = (
+        format!("probe/{nonce}"),
+        Bytes::from_static(b"skep probe\n"),
+    );
+    if store.put(&path, content.clone()).await.is_err() {
+        return false;
+    }
+    let overwrite = probe_overwrite(store, &path, content).await;
+    // Where it remains, it is small and has its own prefix.
+    let _ = store.delete(&[path]).await;
+    overwrite == Ok(false)
+}
+
 async fn probe_overwrite(store: &dyn BlobStore, path: &str, content: Bytes) -> Result<bool> {
     match store.put(path, content).await {
         Ok(()) => Ok(true),
@@ -133,5 +149,21 @@ mod tests {
         assert!(probe(&*undeletable, "1").await.unwrap().overwrite);
         let write_once = FaultyBlobStore::new(undeletable, locked(Op::Put));
         assert!(!probe(&write_once, "2").await.unwrap().overwrite);
+    }
+
+    #[tokio::test]
+    async fn only_a_refused_overwrite_shows_a_write_once_bucket() {
+        use BlobErrorKind::{Locked, Unauthorized, Unreachable};
+        for (plan, expected) in [
+            (Plan::From(1, Fault::Refuse(Locked)), true),
+            (Plan::From(1, Fault::Refuse(Unauthorized)), true),
+            (Plan::From(1, Fault::Refuse(Unreachable)), false),
+            // Read-only credentials, and Object Lock with versioning.
+            (Plan::From(0, Fault::Refuse(Unauthorized)), false),
+            (Plan::Every(Op::Delete, Fault::Refuse(Locked)), false),
+        ] {
+            let store = FaultyBlobStore::new(Arc::new(MemoryBlobStore::new()), plan.clone());
+            assert_eq!(is_write_once(&store, "1").await, expected, "{plan:?}");
+        }
     }
 }

@@ -80,6 +80,16 @@ pub(super) fn open_for_check(
     })
 }
 
+/// The bucket of a store in a cloud, without retries. It is below the encryption, so that a write
+/// creates no key ring.
+pub(super) fn open_bucket(config: &BackupStoreConfig, backup: &BackupConfig) -> Option<BlobRef> {
+    let bucket = Arc::new(open_layers(config, Purpose::Ask).ok()?.cloud?);
+    Some(match backup.append_only {
+        true => Arc::new(AppendOnlyStore::new(bucket)),
+        false => bucket,
+    })
+}
+
 /// A store without client-side encryption, and the key for that.
 struct Layers {
     store: BlobRef,

@@ -3,6 +3,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
+use std::collections::BTreeSet;
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
 use std::path::Path;
 use std::time::Duration;
 
@@ -443,4 +446,43 @@ fn store_that_refuses_writer_sessions_shows_in_health() {
     std::fs::write(place.directory.path().join("backups/writers"), "").unwrap();
     let _broker = place.start();
     crate::dev::await_health(&place, "writers");
+}
+
+/// An empty bucket that accepts each object once. Returns its endpoint.
+fn write_once_bucket() -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoint = format!("http://{}", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        let mut written = BTreeSet::new();
+        for mut connection in listener.incoming().flatten() {
+            let lines = BufReader::new(&connection).lines().map_while(Result::ok);
+            let head = Vec::from_iter(lines.take_while(|line| !line.is_empty()));
+            let request = head.first().cloned().unwrap_or_default();
+            let (status, body) = if request.starts_with("GET") {
+                (200, "<ListBucketResult></ListBucketResult>")
+            } else if request.starts_with("PUT") && written.insert(request) {
+                (200, "")
+            } else {
+                (403, "<Error><Code>RetentionPolicyNotMet</Code></Error>")
+            };
+            let length = body.len();
+            let _ = write!(
+                connection,
+                "HTTP/1.1 {status} -\r\netag: \"1\"\r\nconnection: close\r\ncontent-length: {length}\r\n\r\n{body}"
+            );
+            // Closing with an unread body would reset the connection.
+            let _ = std::io::copy(&mut connection, &mut std::io::sink());
+        }
+    });
+    endpoint
+}
+
+#[test]
+fn a_new_broker_refuses_a_write_once_bucket() {
+    let place = place_for(&write_once_bucket(), 1);
+    let (code, text) = place.fails(&["broker"]);
+    assert_eq!(code, 3, "{text}");
+    for part in ["write-once", "keeps versions", "skep backup copy"] {
+        assert!(text.contains(part), "{text}");
+    }
 }
