@@ -11,7 +11,6 @@ mod open;
 mod owner;
 mod peers;
 mod session;
-mod succession;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -40,8 +39,8 @@ pub use encryption::watch_encryption;
 pub use key::read_key;
 pub use layouts::record_layouts;
 pub use open::{Purpose, open_blob_store, open_for_standby, open_keys, open_store};
-pub use owner::{OwnedStore, place};
-pub use peers::{ClusterView, Peers};
+pub use owner::{OwnedStore, Predecessor, place};
+pub use peers::{ClusterView, Peers, StoreKey};
 
 /// How long a broker without data waits for the store to report a wrong configuration.
 const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(2);

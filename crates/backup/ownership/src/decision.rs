@@ -3,8 +3,9 @@
 use skep_admin::{BranchMark, Verdict};
 
 use crate::facts::{
-    Comparison, Facts, Kinship, Liveness, Membership, Presence, Request, Restore, Tenure,
+    Comparison, Facts, Liveness, Membership, Place, Presence, Request, Restore, Tenure,
 };
+use crate::lineage::Lineage;
 use crate::permit::State;
 
 /// The result of one step.
@@ -30,10 +31,8 @@ pub enum Action<L> {
     Compare,
     /// Notes that another cluster may have written to them.
     Diverge,
-    /// Marks the cluster's log as an open branch.
+    /// Marks the cluster's last timeline as an open branch.
     Contest,
-    /// Gives a clone's work a timeline of its own, and marks the part before it as an open branch.
-    Split,
     /// Sends a liveness probe.
     Probe,
     /// Adds the broker to the session.
@@ -57,6 +56,8 @@ pub enum Beginning {
     First,
     /// Its present one.
     Resume,
+    /// The current one, on other hosts or in other directories.
+    Move,
     /// A new one, in place of its present one.
     Branch,
 }
@@ -97,7 +98,10 @@ pub fn step<L: Clone + PartialEq>(facts: &Facts<L>) -> Decision<L> {
     let (state, action) = facts.next();
     let is_certain = facts.cluster.presence == Presence::Quorum && facts.cluster.has_all_responses;
     let verdict = match state {
-        _ if facts.session.membership == Membership::Own => Some(Verdict::Writer),
+        // The former session is the only evidence of a move until the history has it.
+        _ if facts.session.membership == Membership::Own => {
+            (!facts.has_unrecorded_move()).then_some(Verdict::Writer)
+        }
         // It lasts, or a forgotten copy would take the store at the owner's next restart.
         State::Isolated if is_certain && !facts.is_isolated() => Some(match facts.shares_log() {
             true => Verdict::Clone,
@@ -116,7 +120,14 @@ type Next<L> = (State, Option<Action<L>>);
 
 impl<L: Clone + PartialEq> Facts<L> {
     fn next(&self) -> Next<L> {
-        let membership = self.session.membership;
+        let (membership, cluster) = (self.session.membership, &self.cluster);
+        // Once it has a timeline, its own backups cannot be told from those of the earlier cluster.
+        if cluster.is_empty_start && (cluster.is_held || !self.is_forced()) {
+            return (State::Empty, None);
+        }
+        if cluster.is_held {
+            return (State::Waiting, None);
+        }
         if let Some(log) = self.later_log() {
             let state = match membership {
                 Membership::Own => self.claiming(),
@@ -131,12 +142,6 @@ impl<L: Clone + PartialEq> Facts<L> {
                 Comparison::Pending => (State::Waiting, Some(Action::Compare)),
                 _ => (State::Superseded, None),
             },
-            _ if self.cluster.has_unrecorded_twin && self.cluster.presence == Presence::Quorum => {
-                match self.must_branch() {
-                    true => (State::Waiting, Some(Action::Split)),
-                    false => (State::Waiting, Some(Action::Diverge)),
-                }
-            }
             Membership::Own => self.as_member(),
             Membership::Peer => (self.claiming(), Some(Action::Join)),
             Membership::Outside => self.obstacle().unwrap_or_else(|| self.acquire()),
@@ -166,14 +171,14 @@ impl<L: Clone + PartialEq> Facts<L> {
         if self.is_forced() && !self.is_fragment() {
             return is_minority.then_some((State::Waiting, None));
         }
-        if let Some(next) = self.before_return() {
+        if let Some(next) = self.beside_clone().or_else(|| self.before_return()) {
             return Some(next);
         }
         let holder = self.history.get(self.session.log.as_ref());
-        Some(match (cluster.kinship, self.session.liveness) {
+        Some(match (self.lineage(), self.session.liveness) {
             _ if self.is_isolated() && !self.is_fragment() => (State::Isolated, None),
-            (Kinship::Unrelated, _) if own.is_none() => (State::Foreign, None),
-            _ if is_minority || cluster.defers => (State::Waiting, None),
+            (Lineage::Unrelated, _) if own.is_none() => (State::Foreign, None),
+            _ if is_minority || self.defers() => (State::Waiting, None),
             (_, liveness)
                 if self.is_fragment()
                     && (cluster.request != Some(Request::Choose)
@@ -187,6 +192,24 @@ impl<L: Clone + PartialEq> Facts<L> {
             (_, Liveness::Answered) => (State::Isolated, None),
             (_, Liveness::Silent) => return None,
         })
+    }
+
+    /// A cluster that returns to its place proves that the move of its log was a clone. It records
+    /// the fork before the probe, after which the clone reads the history again.
+    fn beside_clone(&self) -> Option<Next<L>> {
+        let (session, own) = (&self.session, self.history.get(self.cluster.log.as_ref())?);
+        let may_clone_run = self.shares_log() && session.is_elsewhere && session.may_run;
+        let is_due = own.has_moved
+            && own.mark.is_none()
+            && may_clone_run
+            && self.has_returned()
+            && !self.is_isolated()
+            && self.cluster.presence == Presence::Quorum;
+        let action = match self.must_branch() {
+            true => Action::Contest,
+            false => Action::Diverge,
+        };
+        is_due.then_some((State::Waiting, Some(action)))
     }
 
     /// A cluster whose log is no longer current records the fork, whether or not it gets the store.
@@ -208,7 +231,7 @@ impl<L: Clone + PartialEq> Facts<L> {
                 (State::Waiting, None)
             }
             Some(BranchMark::Rejected) if !is_rollback => (State::Rejected, None),
-            None if (cluster.is_original || !self.must_branch())
+            None if (self.has_returned() || !self.must_branch())
                 && cluster.presence == Presence::Quorum =>
             {
                 (State::Waiting, Some(Action::Contest))
@@ -240,7 +263,7 @@ impl<L: Clone + PartialEq> Facts<L> {
         let (revision, is_first) = (Some(self.history.revision), cluster.log.is_none());
         let needs_quorum = is_first && self.history.current.is_some() && !self.is_forced();
         let action = match self.change() {
-            _ if session.is_probed || cluster.defers => None,
+            _ if session.is_probed || self.defers() => None,
             _ if session.former_intent == revision => Some(Action::Amend(ForkChange::Keep)),
             _ if needs_quorum && cluster.presence != Presence::Quorum => None,
             _ if needs_quorum && cluster.awaits_brokers => Some(Action::Pause),
@@ -271,6 +294,9 @@ impl<L: Clone + PartialEq> Facts<L> {
             }
             (_, Comparison::Recovered) if self.has_title() => (Beginning::Branch, ForkChange::Keep),
             _ if self.must_branch() => (Beginning::Branch, ForkChange::Open),
+            _ if self.has_title() && self.has_unrecorded_move() => {
+                (Beginning::Move, ForkChange::Keep)
+            }
             _ if self.has_title() => {
                 let decided = |log| (Some(log) != own).then_some(BranchMark::Rejected);
                 let is_due = is_chosen && self.history.logs.iter().any(|it| it.mark != decided(it));
@@ -299,7 +325,16 @@ impl<L: Clone + PartialEq> Facts<L> {
     }
 
     fn is_fragment(&self) -> bool {
-        self.cluster.log.is_none() && self.cluster.kinship == Kinship::Fragment
+        self.cluster.log.is_none() && self.lineage() == Lineage::Fragment
+    }
+
+    fn has_unrecorded_move(&self) -> bool {
+        self.cluster.place == Place::Moved && !self.cluster.is_in_owners_place
+    }
+
+    /// Whether it is neither a copy nor a rollback of the owner's volumes.
+    fn has_returned(&self) -> bool {
+        self.cluster.place == Place::Same && !self.cluster.is_in_owners_place
     }
 
     fn shares_log(&self) -> bool {

@@ -20,6 +20,10 @@ pub struct Session<L> {
     pub log: Option<L>,
     /// Whether the broker or its cluster belongs to it.
     pub membership: Membership,
+    /// Whether the store has ever had one.
+    pub exists: bool,
+    /// Whether no member has the host and data directory of a connected broker.
+    pub is_elsewhere: bool,
     /// Whether any member may be running.
     pub may_run: bool,
     /// The result of the broker's liveness probe.
@@ -79,6 +83,8 @@ pub struct Log<L> {
     pub mark: Option<BranchMark>,
     /// Whether a promotion or a switchover has ended it.
     pub is_superseded: bool,
+    /// Whether a cluster has continued it on other hosts or in other directories.
+    pub has_moved: bool,
 }
 
 impl<L: PartialEq> History<L> {
@@ -102,16 +108,27 @@ pub struct Cluster<L> {
     pub known_logs: Vec<L>,
     /// The latest verdict in the cluster record and its caches.
     pub verdict: Option<Verdict>,
-    /// The relation of its data to the owner's. It counts only for a log that the history lacks.
-    pub kinship: Kinship,
+    /// Whether it has started without data beside an earlier cluster's backups, and has not
+    /// recorded that yet.
+    pub is_empty_start: bool,
+    /// Whether the broker starts no partition for now.
+    pub is_held: bool,
     /// The restore that its data comes from.
     pub restore: Option<Restore>,
-    /// Whether the register shows that no later run in its own places has had its log.
-    pub is_original: bool,
-    /// Whether a clone has continued its log elsewhere, which the history does not say yet.
-    pub has_unrecorded_twin: bool,
-    /// Whether a connected broker knows better where the data comes from.
-    pub defers: bool,
+    /// The most that the other connected brokers know of where the data comes from.
+    pub peers: PeerData,
+    /// Whether it has the owner's name, or was restored from a backup with that name. Without an
+    /// owner: whether the store has no other cluster's backups.
+    pub has_owners_name: bool,
+    /// Whether no connected broker has run without this store.
+    pub is_new: bool,
+    /// Whether it has fewer brokers than the owner.
+    pub is_smaller: bool,
+    /// Whether it runs in Kubernetes, where the pods of different namespaces have the same host
+    /// names and paths.
+    pub is_pod: bool,
+    /// Where its brokers run.
+    pub place: Place,
     /// Whether a broker has the owner's host and data directory.
     pub is_in_owners_place: bool,
     /// How much of the cluster it reaches.
@@ -139,15 +156,26 @@ pub enum Restore {
     Outdated,
 }
 
-/// The relation of a cluster without a timeline to the store.
+/// What the other brokers of a cluster know of where its data comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kinship {
-    /// It was restored from the owner's backups or has lost its data, or there is no owner.
-    Heir,
-    /// It is empty, and lacks brokers of the owner, which may still have the data.
-    Fragment,
-    /// It is configured with another cluster's store.
-    Unrelated,
+pub enum PeerData {
+    /// Nothing.
+    Unknown,
+    /// One was restored, and knows the branch point.
+    Restored,
+    /// One has the cluster's log.
+    Log,
+}
+
+/// The hosts and data directories of a cluster, compared with those of its last writer session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Place {
+    /// It has had no session, or none with these brokers.
+    Unknown,
+    /// At least one broker is where it was.
+    Same,
+    /// All have moved. Until its original returns, a clone looks the same.
+    Moved,
 }
 
 /// How much of its cluster a broker reaches.

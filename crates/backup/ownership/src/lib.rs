@@ -12,6 +12,7 @@
 
 mod decision;
 mod facts;
+mod lineage;
 mod permit;
 
 pub use decision::{Action, Beginning, Decision, ForkChange, answers, step};

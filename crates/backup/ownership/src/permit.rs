@@ -1,6 +1,6 @@
 //! What each state allows.
 
-use crate::facts::{Comparison, Facts, Tenure};
+use crate::facts::{Comparison, Facts, Place, Tenure};
 
 /// A cluster's relation to its backup store.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -8,6 +8,9 @@ pub enum State {
     /// It is being determined, which needs a quorum or a leadership.
     #[default]
     Waiting,
+    /// The cluster has no data, and the store has an earlier one's. It lasts until the empty start
+    /// is reported or accepted.
+    Empty,
     /// The cluster waits for the answer to a liveness probe.
     Probing,
     /// It has the writer session, and is recording its timeline.
@@ -31,7 +34,10 @@ pub enum State {
 impl State {
     /// Whether it lasts until something outside the cluster changes.
     pub const fn is_decided(self) -> bool {
-        !matches!(self, State::Waiting | State::Probing | State::Claiming)
+        !matches!(
+            self,
+            State::Waiting | State::Empty | State::Probing | State::Claiming
+        )
     }
 
     /// Whether the cluster waits for an operator's choice.
@@ -44,6 +50,9 @@ impl State {
         match self {
             State::Waiting | State::Claiming => {
                 "This cluster has not claimed its backup store yet. That needs a quorum of its brokers"
+            }
+            State::Empty => {
+                "This cluster is empty, and its backup store has the data of an earlier one: see 'skep status'"
             }
             State::Probing => {
                 "This cluster is checking whether it is a copy of one that is running, which takes up to 15 seconds"
@@ -130,27 +139,29 @@ impl Permit {
     /// The permit after a step.
     #[must_use]
     pub fn after<L: Clone + PartialEq>(self, facts: &Facts<L>, state: State) -> Permit {
-        let commands = match (state, self.state) {
-            (State::Waiting | State::Probing, State::Claiming | State::Owner) => Admission::Hold,
-            (State::Waiting | State::Probing, _) if self.commands == Admission::Refuse => {
-                return self;
-            }
+        let is_open = matches!(state, State::Waiting | State::Empty | State::Probing);
+        let commands = match self.state {
+            State::Claiming | State::Owner if is_open => Admission::Hold,
+            _ if is_open && self.commands == Admission::Refuse => return self,
             // Each attempt during an outage of the store would pause the clients.
-            (State::Waiting | State::Probing, _) => self.commands,
+            _ if is_open => self.commands,
             _ if state.needs_choice() || state == State::Superseded => Admission::Refuse,
             _ => Admission::Accept,
         };
         let is_isolated =
             state == State::Isolated || commands == Admission::Refuse && facts.is_isolated();
+        let own = facts.history.get(facts.cluster.log.as_ref());
         let is_last_writer = match state {
             State::Superseded => !is_isolated && facts.cluster.tenure != Tenure::Shared,
             _ => {
                 state.needs_choice()
                     && (facts.cluster.tenure == Tenure::Exclusive
                         || facts.cluster.tenure == Tenure::Never
-                            && facts.cluster.is_original
+                            && facts.cluster.place == Place::Same
                             && facts.cluster.has_leaders)
                     && facts.is_displaced()
+                    // A restore would pass over the work of a branch that is not recorded.
+                    && own.is_some_and(|it| it.mark.is_some())
             }
         };
         Permit {

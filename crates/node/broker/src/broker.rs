@@ -340,7 +340,8 @@ fn keep_session(node: &ManagedNode) -> JoinSet<()> {
     if let Some(store) = &node.store {
         let (owned, membership) = (Arc::clone(&store.owned), Arc::clone(&node.membership));
         task.spawn(async move {
-            membership.released().await;
+            // A hold makes the store read-only, which must precede the first step.
+            membership.hold();
             owned.run().await;
         });
     }

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use futures::future::{BoxFuture, join_all};
 use skep_admin::{GetStoreKey, GetWriter, RequestError, WriterStatus};
-use skep_backup_service::store::{ClusterView, OwnedStore, Peers};
+use skep_backup_service::store::{ClusterView, OwnedStore, Peers, StoreKey};
 use skep_cluster::membership::Membership;
 use skep_cluster::router::Router;
+use skep_data_dir::EmptyStart;
 use skep_protocol::{NodeId, PartitionId};
 
 use crate::operations::admin_of;
@@ -34,9 +35,9 @@ impl StorePeers {
         admin.call(GetWriter {}).await
     }
 
-    async fn key_of(&self, broker: NodeId) -> Option<String> {
+    async fn key_of(&self, broker: NodeId) -> Option<StoreKey> {
         let admin = admin_of(&self.router, broker, TIMEOUT);
-        admin.call(GetStoreKey {}).await.ok()?
+        Some(StoreKey::parse(&admin.call(GetStoreKey {}).await.ok()??))
     }
 }
 
@@ -60,7 +61,9 @@ impl Peers for StorePeers {
                 .unwrap_or_default(),
             view.led(),
         );
+        let ownership = self.router.local.role.ownership();
         ClusterView {
+            is_unchecked: ownership.is_some_and(|it| it.empty_start() == EmptyStart::Unchecked),
             connected: nodes.brokers().iter().map(|node| node.0).collect(),
             is_member: self
                 .membership
@@ -73,7 +76,7 @@ impl Peers for StorePeers {
         }
     }
 
-    fn store_keys(&self) -> BoxFuture<'_, Vec<String>> {
+    fn store_keys(&self) -> BoxFuture<'_, Vec<StoreKey>> {
         Box::pin(async {
             let brokers = self.router.nodes.brokers().into_iter();
             let keys = join_all(brokers.map(|broker| self.key_of(broker))).await;

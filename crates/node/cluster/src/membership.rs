@@ -34,7 +34,6 @@ use skep_transport::{Identity, RequestError as AskError};
 use tokio::sync::watch::Sender;
 use tokio::time::{Instant, timeout};
 
-use self::empty_start::Finding;
 use self::report::{Content, Replica, Report, Reports, Request};
 use crate::peers::Reporter;
 use crate::router::Router;
@@ -90,7 +89,6 @@ struct State {
     strangers: BTreeMap<u32, Stranger>,
     /// The incarnations in which another broker has run with this node id: they are other clusters.
     twins: BTreeSet<[u8; 16]>,
-    finding: Finding,
     /// The in-place restore whose outcome was unknown at the start, and still is.
     promise: Option<Switch>,
     diverged: Vec<PathBuf>,

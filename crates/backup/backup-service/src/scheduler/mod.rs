@@ -13,7 +13,6 @@
 pub mod cluster;
 pub mod figures;
 pub mod keeping;
-mod moves;
 pub mod plan;
 pub mod reader;
 pub mod requests;

@@ -4,18 +4,15 @@
 use std::collections::BTreeSet;
 
 use skep_backup::RestoreError;
-use skep_backup::history::{
-    Planner, RETURN_PERIOD_MS, Recorded, Search, TrimReport, trim, trim_stored_from,
-};
+use skep_backup::history::{Planner, Recorded, Search, TrimReport, trim, trim_stored_from};
 use skep_backup::{
-    BackupError, BackupId, BackupStatus, Kept, RetentionScope, RetryPolicy, ScheduledBackup, Worth,
+    BackupError, BackupId, BackupStatus, Kept, RetentionScope, RetryPolicy, ScheduledBackup,
     delete_backup, forget_scheduled, list_backups, list_scheduled,
 };
 use skep_blob::{BlobRef, BlobStore};
 use skep_config::BrokerConfig;
 
 use crate::error::SetupError;
-use crate::scheduler::moves::recent_move;
 use crate::scheduler::settings::KeeperSettings;
 
 /// How long the record of a deleted backup stays at least.
@@ -62,18 +59,7 @@ pub async fn decide(
     let search = Search::any(now_ms, RetryPolicy::default());
     let all = backups.iter().copied().cloned().collect();
     let recorded = Recorded::with_backups(store, all, &search.retry).await?;
-    let mut decided = Planner::new(store, recorded, search).expiry(&rules).await?;
-    if !decided.superfluous.is_empty()
-        && let Some(moved_ms) = recent_move(store, now_ms).await?
-    {
-        let kept = backups.iter().filter_map(|status| Kept::new(status, false));
-        let earlier = kept.filter(|one| one.worth == Worth::Good && one.taken_at_ms < moved_ms);
-        let base = earlier.max_by_key(|one| one.taken_at_ms).map(|one| one.id);
-        let spared = decided.superfluous.extract_if(.., |id| Some(*id) == base);
-        decided.foreign.extend(spared);
-        decided.foreign.sort_unstable();
-    }
-    Ok(decided)
+    Planner::new(store, recorded, search).expiry(&rules).await
 }
 
 /// Removes what only deleted backups needed beside their chunks: their records, and the journal
@@ -106,10 +92,7 @@ pub async fn forget(
     // Within the window every moment can be restored, before it the backups that are left.
     let window_ms = settings.rules.window.map(|window| window.as_millis());
     let window_ms = window_ms.map(|ms| u64::try_from(ms).unwrap_or(u64::MAX));
-    let mut since_ms = window_ms.map_or(0, |window_ms| now_ms.saturating_sub(window_ms));
-    if since_ms > now_ms.saturating_sub(RETURN_PERIOD_MS) {
-        since_ms = since_ms.min(recent_move(store, now_ms).await?.unwrap_or(u64::MAX));
-    }
+    let since_ms = window_ms.map_or(0, |window_ms| now_ms.saturating_sub(window_ms));
     if settings.rules.scope != RetentionScope::Bases {
         return trim(store, since_ms, now_ms, &retry).await;
     }

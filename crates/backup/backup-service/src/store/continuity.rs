@@ -314,16 +314,6 @@ impl Continuity {
         state.tips.is_none().then(|| state.partitions.clone())
     }
 
-    /// The time that a log had reached in the store when its tips were read.
-    pub(super) fn stored_time_ms(&self, log: &str) -> Option<u64> {
-        let state = self.state();
-        state
-            .tips
-            .as_ref()
-            .filter(|_| state.evidence.log == log)
-            .map(|it| it.time_ms)
-    }
-
     /// Compares the evidence so far with the tips of a log.
     pub(super) fn set_tips(&self, log: &str, tips: Tips, precede_start: bool) {
         self.change(|state| {

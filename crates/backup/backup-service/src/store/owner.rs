@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use antidote::{Mutex, MutexGuard};
 use skep_admin::{Ownership, WriterStatus};
-use skep_backup::history::{History, Origin, Tips};
+use skep_backup::history::{History, Origin, Tips, WriterSession};
 use skep_backup::{BackupError, StoreOwner};
 use skep_blob::{BlobError, BlobErrorKind, BlobRef};
 use skep_data_dir::{RestoreMarker, read_store_owner};
@@ -32,9 +32,8 @@ use crate::error::SetupError;
 use crate::store::activation::{STORE_TIMEOUT, StartingData, activate, blank, timeline_name};
 use crate::store::check::{ROUTE, foreign_store, line, unproven_owner};
 use crate::store::continuity::Continuity;
-use crate::store::peers::{ClusterView, Peers, RESTORED};
+use crate::store::peers::{ClusterView, Peers, StoreKey};
 use crate::store::session::Sessions;
-use crate::store::succession::Succession;
 
 /// How long a recovery waits for the ends of the archives.
 const LOSS_TIMEOUT: Duration = Duration::from_secs(2);
@@ -56,6 +55,20 @@ pub struct Claimant<'a> {
     pub directory: &'a Path,
     /// The restore that its data comes from.
     pub marker: Option<&'a RestoreMarker>,
+}
+
+/// What a broker with a new data directory knows of an earlier cluster in its store.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Predecessor {
+    /// The store has not answered yet.
+    #[default]
+    Pending,
+    /// The store cannot be read, for this reason.
+    Unreadable(String),
+    /// The store has no backup.
+    Absent,
+    /// It has backups. With the number of the owner's brokers; 0 if that is unknown.
+    Found(u32),
 }
 
 /// The restore that a broker's data comes from.
@@ -84,8 +97,8 @@ pub struct OwnedStore {
     restored: Option<Restored>,
     continuity: Arc<Continuity>,
     sessions: Sessions,
-    /// With the id of the session in which it was determined.
-    succession: Mutex<(String, Succession)>,
+    /// The last session that the cluster is known to have had. It outlasts an isolation.
+    last_session: Mutex<WriterSession>,
     peers: OnceLock<Arc<dyn Peers>>,
     /// When it first waited for other brokers.
     started: OnceLock<Instant>,
@@ -98,12 +111,6 @@ pub struct OwnedStore {
     request: watch::Sender<Option<Request>>,
     outcome: Mutex<Option<Outcome>>,
     permit: watch::Sender<Permit>,
-}
-
-/// Whether this process runs in a pod of Kubernetes. Pods of different namespaces have the same
-/// host names and paths.
-fn is_pod() -> bool {
-    std::env::var_os("KUBERNETES_SERVICE_HOST").is_some()
 }
 
 /// The machine and data directory, as the store names its owner.
@@ -142,7 +149,7 @@ impl OwnedStore {
                 },
             }),
             continuity: Arc::new(Continuity::new(broker.directory, blank(marker, true))),
-            succession: Mutex::default(),
+            last_session: Mutex::default(),
             peers: OnceLock::new(),
             started: OnceLock::new(),
             timeline: Arc::default(),
@@ -228,12 +235,18 @@ impl OwnedStore {
 
     /// While this is set, the broker reads the store without claiming it, and changes nothing.
     pub fn set_read_only(&self, is_read_only: bool) {
-        self.is_read_only.store(is_read_only, Ordering::Release);
+        if self.is_read_only.swap(is_read_only, Ordering::AcqRel) && !is_read_only {
+            self.continuity.changed.notify_one();
+        }
+    }
+
+    fn is_read_only(&self) -> bool {
+        self.is_read_only.load(Ordering::Acquire)
     }
 
     pub(super) fn check_started(&self) -> Result<(), BlobError> {
         let text = "this broker changes nothing before its partitions start; its health says why they wait";
-        match self.is_read_only.load(Ordering::Acquire) {
+        match self.is_read_only() {
             true => Err(self.error(text)),
             false => Ok(()),
         }
@@ -327,10 +340,12 @@ impl OwnedStore {
     }
 
     /// What this broker answers to [`Peers::store_keys`].
-    pub fn key_or_token(&self) -> String {
-        let mark = self.restored.as_ref().map_or("", |_| RESTORED);
-        self.key()
-            .unwrap_or_else(|| format!("{}{mark}", self.continuity.activation().token))
+    pub fn key_or_token(&self) -> StoreKey {
+        let key = self.key();
+        StoreKey {
+            is_restored: key.is_none() && self.restored.is_some(),
+            name: key.unwrap_or_else(|| self.continuity.activation().token),
+        }
     }
 
     /// What this broker answers to [`Peers::writers`]. It then polls the register soon.
@@ -395,6 +410,15 @@ impl OwnedStore {
     /// The newest other timeline of a fork that no operator has decided.
     pub fn fork(&self) -> Option<u32> {
         self.outcome().as_ref()?.fork
+    }
+
+    /// The last finding while [`ClusterView::is_unchecked`] held.
+    pub fn predecessor(&self) -> Predecessor {
+        let outcome = self.outcome();
+        outcome
+            .as_ref()
+            .map(|it| it.predecessor.clone())
+            .unwrap_or_default()
     }
 
     /// What the operator has to decide.

@@ -43,7 +43,7 @@ pub use plan::{Target, Wanted};
 pub use planner::follow::{Next, Rebase};
 pub use planner::fork::describe_branch;
 pub use planner::{Coverage, Plan, Planner, Search, find_moment};
-pub use protection::{Expiry, RETURN_PERIOD_MS};
+pub use protection::Expiry;
 pub use record::{Head, Recorded, read_owner};
 pub use skep_admin::LogEvidence;
 pub use tail::Tail;

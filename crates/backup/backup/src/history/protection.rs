@@ -17,7 +17,7 @@ use crate::inventory::status::{BackupState, BackupStatus};
 use crate::testkit::Bug;
 
 /// How long a restore or a move to another place may still turn out to have been a test.
-pub const RETURN_PERIOD_MS: u64 = 7 * 24 * 3_600_000;
+const RETURN_PERIOD_MS: u64 = 7 * 24 * 3_600_000;
 
 /// Returns those of the given backups that no retention rule keeps.
 pub(crate) type Rules<'a> = dyn Fn(&[&BackupStatus]) -> Vec<BackupId> + Sync + 'a;
@@ -82,6 +82,9 @@ impl Facts {
                 foreign.push(base.id);
             }
         }
+        for (_, base, _) in recent_moves(&self.recorded) {
+            foreign.extend(superfluous.extract_if(.., |id| *id == base.id));
+        }
         for pair in own
             .iter()
             .filter(is_completed)
@@ -103,12 +106,9 @@ impl Facts {
 
     /// Until the former cluster returns, a test cannot be told from a recovery.
     fn may_be_test(&self, restored: &Timeline, former: &Timeline) -> bool {
-        let Recorded { history, bases, .. } = &self.recorded;
-        let end_ms = restored.began_ms.saturating_add(RETURN_PERIOD_MS);
         restored.cause == Cause::Restore
             && restored.place != former.place
-            && history.mark_of(&former.log) != Some(BranchMark::Rejected)
-            && bases.all.iter().all(|it| it.time_ms < end_ms)
+            && may_return(&self.recorded, former, restored)
     }
 
     /// Whether one side of a restore's branch point has work that the current timeline lacks.
@@ -132,6 +132,27 @@ impl Facts {
         let tip = self.tip(&left.log)?;
         Ok(tip.is_some_and(|tip| !self.descends_from(current, &tip)))
     }
+}
+
+/// Whether the cluster of a former timeline may still return, after another one has begun elsewhere.
+fn may_return(recorded: &Recorded, former: &Timeline, next: &Timeline) -> bool {
+    let end_ms = next.began_ms.saturating_add(RETURN_PERIOD_MS);
+    recorded.history.mark_of(&former.log) != Some(BranchMark::Rejected)
+        && recorded.bases.all.iter().all(|it| it.time_ms < end_ms)
+}
+
+/// The timelines that a move has ended, each with the base and the cut of its last restore point.
+/// Until its original returns, a clone that runs while production is down cannot be told from a move.
+fn recent_moves(recorded: &Recorded) -> impl Iterator<Item = (&Timeline, &BaseBackup, CutId)> {
+    let Recorded { history, bases, .. } = recorded;
+    history.all().iter().filter_map(move |moved| {
+        let former = history.moved_from(moved);
+        let former = former.filter(|former| may_return(recorded, former, moved))?;
+        let end_ms = history.end_of(former)?;
+        let mut lineage = bases.lineage(history, former).into_iter();
+        let base = lineage.find(|base| !base.damaged && base.time_ms <= end_ms)?;
+        Some((former, base, CutId(end_ms.cast_signed())))
+    })
 }
 
 /// Whether a partition went back between two backups of one log without a restore: its loss was
@@ -196,6 +217,9 @@ pub(crate) fn needed_archive(
         if timeline.log == oldest.log_in(history) {
             break;
         }
+    }
+    for (former, base, end) in recent_moves(recorded) {
+        spans.insert(span(&former.log, base, Some(end)));
     }
     // Only the archive has the work between a purge and the backup before it.
     let usable = Vec::from_iter(lineage.iter().filter(|base| !base.damaged));

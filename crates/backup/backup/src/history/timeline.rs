@@ -63,7 +63,7 @@ pub struct Timeline {
     /// Whether that cluster has also exported all its records, so its brokers may become standbys.
     #[serde(default, skip_serializing_if = "is_default")]
     pub retired: bool,
-    /// The host and data directory of the broker that began it, or of a clone that continued it.
+    /// The host and data directory of the broker that began it, if that is known.
     #[serde(default, skip_serializing_if = "is_default")]
     pub place: Option<String>,
     /// Its part in a fork.
@@ -123,6 +123,20 @@ impl Timeline {
             mark: None,
         }
     }
+
+    /// Its continuation after a move. The cluster is the same, with its lease and its identity.
+    #[must_use]
+    pub fn after_move(&self, began_ms: u64) -> Timeline {
+        Timeline {
+            cause: Cause::TakeOver,
+            began_ms,
+            origin: None,
+            resumed_ms: None,
+            rollback: None,
+            mark: None,
+            ..self.clone()
+        }
+    }
 }
 
 /// All timelines of a store, in the order in which they began. The last one is current.
@@ -180,28 +194,25 @@ impl History {
         }
     }
 
-    /// Records that a clone has continued a log since a time. The current timeline ends there, as an
-    /// open branch. An earlier one cannot be divided, so it gets the host of its newest work.
-    pub fn split(&mut self, log: &str, time_ms: u64, place: Option<String>) {
-        let is_current = self.current().is_some_and(|it| it.log == log);
-        let Some(original) = self.last_of_mut(log) else {
-            return;
-        };
-        if !is_current {
-            original.place = place;
-            return;
-        }
-        let clone = Timeline {
-            cause: Cause::TakeOver,
-            began_ms: time_ms,
-            resumed_ms: Some(time_ms),
-            origin: None,
-            rollback: None,
-            place,
-            ..original.clone()
-        };
-        original.mark = Some(BranchMark::Open);
-        self.push(clone);
+    /// The timeline that this one continues on other hosts or in other directories, if it is a move.
+    pub fn moved_from(&self, timeline: &Timeline) -> Option<&Timeline> {
+        let former = self.get(timeline.number.checked_sub(1)?)?;
+        let is_move = timeline.cause == Cause::TakeOver
+            && timeline.log == former.log
+            && timeline.place != former.place;
+        is_move.then_some(former)
+    }
+
+    /// The timelines of a log that a move has ended, the oldest first.
+    pub fn before_moves<'a>(&'a self, log: &'a str) -> impl Iterator<Item = &'a Timeline> {
+        let own = self.0.iter().filter(move |one| one.log == log);
+        own.filter_map(|one| self.moved_from(one))
+    }
+
+    /// Why the cluster with this log became the owner, wherever it has moved since.
+    pub fn cause_of(&self, log: &str) -> Option<Cause> {
+        let mut own = self.0.iter().filter(|one| one.log == log);
+        Some(own.rfind(|one| self.moved_from(one).is_none())?.cause)
     }
 
     /// The timeline that wrote the part of a log with this time.
@@ -307,22 +318,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_work_of_a_clone_never_has_the_host_of_its_original() {
-        for (logs, expected) in [
-            (&["a"][..], [None, Some("clone")]),
-            (&["a", "b"], [Some("clone"), None]),
+    fn a_move_is_told_from_the_return_of_a_displaced_cluster() {
+        let mut history = History::default();
+        for (cause, log, place) in [
+            (Cause::Start, "a", "old"),
+            (Cause::Restore, "b", "test"),
+            (Cause::TakeOver, "b", "moved"),
+            (Cause::TakeOver, "a", "old"),
         ] {
-            let mut history = History::default();
-            for log in logs {
-                history.push(Timeline::new(Cause::Start, log, 0));
-            }
-            history.split("a", 5, Some("clone".to_owned()));
-            assert_eq!(
-                Vec::from_iter(history.all().iter().map(|it| it.place.as_deref())),
-                expected
-            );
-            assert_eq!(history.current().map(|it| &*it.log), logs.last().copied());
+            history.push(Timeline {
+                place: Some(place.to_owned()),
+                ..Timeline::new(cause, log, 0)
+            });
         }
+        let ended = |log| Vec::from_iter(history.before_moves(log).map(|it| it.number));
+        assert_eq!((ended("a"), ended("b")), (vec![], vec![2]));
+        assert_eq!(history.cause_of("a"), Some(Cause::TakeOver));
+        assert_eq!(history.cause_of("b"), Some(Cause::Restore));
     }
 
     #[test]

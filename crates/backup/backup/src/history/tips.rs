@@ -3,7 +3,7 @@
 use futures::future::{try_join, try_join_all};
 use skep_admin::LogMark;
 use skep_blob::BlobStore;
-use skep_protocol::{CutId, Index};
+use skep_protocol::Index;
 
 use crate::error::BackupError;
 use crate::history::key_floors::key_ceiling;
@@ -20,9 +20,6 @@ pub struct Tips {
     pub marks: Vec<LogMark>,
     /// An upper bound of the key counters that the store knows of.
     pub key_ceiling: u64,
-    /// The time of the last cut in all archives, or else of the newest backup. Whatever the clock says,
-    /// a log that continues them has only later ones.
-    pub time_ms: u64,
 }
 
 impl Tips {
@@ -36,7 +33,7 @@ impl Tips {
         let retry = &RetryPolicy::never();
         let mut archives = Vec::new();
         for &(partition, near) in partitions {
-            archives.push(archive_end(store, log, partition, Index(near)));
+            archives.push(archive_tip(store, log, partition, Index(near)));
         }
         let backups = async {
             let recorded = Recorded::read(store, now_ms, retry).await?;
@@ -45,11 +42,9 @@ impl Tips {
                 manifests.push(recorded.newest_manifest(store, log, PartitionId(*partition)));
             }
             let ceiling = key_ceiling(store, &recorded.backups, retry);
-            let (manifests, ceiling) = try_join(try_join_all(manifests), ceiling).await?;
-            let bases = recorded.bases.of(&recorded.history, log, None);
-            Ok((manifests, ceiling, bases.iter().map(|it| it.time_ms).max()))
+            try_join(try_join_all(manifests), ceiling).await
         };
-        let (archived, (manifests, key_ceiling, base_ms)) =
+        let (archived, (manifests, key_ceiling)) =
             try_join(try_join_all(archives), backups).await?;
         let checkpoints = manifests.into_iter().flatten().filter_map(|manifest| {
             Some(LogMark {
@@ -60,15 +55,9 @@ impl Tips {
                 time: manifest.checkpoint_time_ms.map(u64::cast_signed),
             })
         });
-        let archived = archived.into_iter().flatten();
-        let cut_ms = archived
-            .clone()
-            .map(|(_, cut)| cut.0.max(0).unsigned_abs())
-            .min();
         Ok(Tips {
-            marks: archived.map(|(mark, _)| mark).chain(checkpoints).collect(),
+            marks: archived.into_iter().flatten().chain(checkpoints).collect(),
             key_ceiling,
-            time_ms: cut_ms.or(base_ms).unwrap_or(0),
         })
     }
 
@@ -103,32 +92,17 @@ pub async fn archive_tip(
     partition: u32,
     near: Index,
 ) -> Result<Option<LogMark>, BackupError> {
-    Ok(archive_end(store, log, partition, near)
-        .await?
-        .map(|(mark, _)| mark))
-}
-
-/// The same with the last cut.
-async fn archive_end(
-    store: &dyn BlobStore,
-    log: &str,
-    partition: u32,
-    near: Index,
-) -> Result<Option<(LogMark, CutId)>, BackupError> {
     let retry = &RetryPolicy::never();
     let journals = JournalName::all(store, log, PartitionId(partition), retry).await?;
     let Some(latest) = journals.first() else {
         return Ok(None);
     };
     let end = find_end(store, latest, near, retry).await?;
-    Ok(end.map(|end| end.place()).map(|place| {
-        let mark = LogMark {
-            partition,
-            index: place.next.0.saturating_sub(1),
-            epoch: place.epoch.0,
-            position: place.position.0,
-            time: Some(place.time),
-        };
-        (mark, place.cut)
+    Ok(end.map(|end| end.place()).map(|place| LogMark {
+        partition,
+        index: place.next.0.saturating_sub(1),
+        epoch: place.epoch.0,
+        position: place.position.0,
+        time: Some(place.time),
     }))
 }

@@ -38,9 +38,6 @@ pub struct WriterSession {
     pub abandoned: Option<u32>,
     /// When a member last changed it, in epoch milliseconds.
     pub time_ms: u64,
-    /// The time that the log had reached when the session began, if the clock was behind it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub log_time_ms: Option<u64>,
     /// The log of the broker that asks, if it has a quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub asked_for: Option<String>,

@@ -380,6 +380,46 @@ async fn a_restore_elsewhere_keeps_its_base_for_a_week_or_until_it_is_chosen() {
     assert_eq!(expiry(&store).await, [vec![7, 8], vec![]]);
 }
 
+/// Each hour has one entry and one segment. Backups are taken at 2 h, 6 h and so on.
+#[tokio::test]
+async fn the_state_at_each_move_stays_restorable_for_a_week() {
+    let ((memory, store), retry) = (store(), RetryPolicy::never());
+    begin(&store, Timeline::new(Cause::Start, CLUSTER, 1)).await;
+    let mut logs = [Log::new(1), Log::new(2)];
+    logs.iter_mut().for_each(|log| log.lead(1));
+    for hour in 1..=18 {
+        memory.advance(Duration::from_millis(HOUR_MS));
+        let time_ms = hour * HOUR_MS;
+        for log in &mut logs {
+            log.work(time_ms.cast_signed(), time_ms.cast_signed());
+            log.store(&store, CLUSTER, &[(hour, hour + 1)]).await;
+        }
+        if hour % 4 == 2 {
+            back_up(&store, hour, CLUSTER, logs.each_ref(), [hour; 2]).await;
+        } else if hour == 4 || hour == 12 {
+            let mut moved = Timeline::new(Cause::TakeOver, CLUSTER, time_ms + 1);
+            moved.resumed_ms = Some(time_ms);
+            amend(&store, CLUSTER, |it| {
+                it.place = Some(format!("until {hour}"))
+            })
+            .await;
+            begin(&store, moved).await;
+        }
+    }
+    assert_eq!(expiry(&store).await, [vec![6, 14], vec![2, 10]]);
+    let trimmed = trim(&*store, 19 * HOUR_MS, 19 * HOUR_MS, &retry).await;
+    assert!(trimmed.unwrap().segments > 2);
+    for (timeline, hour) in [(1, 4), (2, 12)] {
+        let end = point(&store, Wanted::Newest, Some(timeline)).await;
+        assert_eq!(end, Ok((timeline, hour * HOUR_MS)));
+    }
+
+    logs.iter_mut()
+        .for_each(|log| log.lead((8 * 24 * HOUR_MS).cast_signed()));
+    back_up(&store, 19, CLUSTER, logs.each_ref(), [19; 2]).await;
+    assert_eq!(expiry(&store).await, [vec![2, 6, 10, 14, 18], vec![]]);
+}
+
 #[tokio::test]
 async fn a_fork_is_ambiguous_even_if_only_one_branch_is_restorable() {
     let (_, store) = store();

@@ -2,8 +2,8 @@
 
 use skep_explore::Violation;
 use skep_ownership::{
-    Action, Comparison, Decision, Facts, ForkChange, Kinship, Liveness, Membership, State, Tenure,
-    step,
+    Action, Comparison, Decision, Facts, ForkChange, Liveness, Membership, PeerData, Place,
+    Presence, State, Tenure, step,
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -24,10 +24,32 @@ pub enum Bug {
     RestoreWaits,
     OldRestoreDecides,
     RecoveryComparedOnce,
+    MoveUnrecorded,
+    CloneUncontested,
+    EmptyStartIgnored,
+    MinorityDecides,
+    PeersIgnored,
 }
 
 /// With the number of incidents that each needs, and the invariant that finds it.
-pub const BUGS: [(Bug, u8, Violation); 15] = [
+pub const BUGS: [(Bug, u8, Violation); 20] = [
+    (Bug::MoveUnrecorded, 2, "a move begins a timeline"),
+    (
+        Bug::CloneUncontested,
+        2,
+        "a clone beside its original is a fork",
+    ),
+    (
+        Bug::EmptyStartIgnored,
+        1,
+        "an empty start is recorded first",
+    ),
+    (Bug::MinorityDecides, 1, "a minority decides nothing"),
+    (
+        Bug::PeersIgnored,
+        1,
+        "a broker with data begins the timeline",
+    ),
     (Bug::OldRestoreDecides, 2, "no silent choice"),
     (Bug::NoSession, 1, "one owner"),
     (Bug::NoProbe, 1, "a running owner stays"),
@@ -53,7 +75,9 @@ pub fn decide(bug: Option<Bug>, facts: &mut Facts<u8>) -> Decision<u8> {
     } = facts;
     match bug {
         Some(Bug::NoSession)
-            if cluster.log == history.current && cluster.comparison != Comparison::Diverged =>
+            if cluster.log == history.current
+                && cluster.place != Place::Moved
+                && cluster.comparison != Comparison::Diverged =>
         {
             session.membership = Membership::Own
         }
@@ -80,7 +104,9 @@ pub fn decide(bug: Option<Bug>, facts: &mut Facts<u8>) -> Decision<u8> {
                 log.mark = log.mark.map(|_| skep_ownership::BranchMark::Open);
             }
         }
-        Some(Bug::NoContest) if session.membership == Membership::Outside => {
+        Some(Bug::NoContest)
+            if session.membership == Membership::Outside && cluster.log != history.current =>
+        {
             for log in &mut history.logs {
                 log.mark.get_or_insert(skep_ownership::BranchMark::Open);
             }
@@ -92,8 +118,20 @@ pub fn decide(bug: Option<Bug>, facts: &mut Facts<u8>) -> Decision<u8> {
         Some(Bug::OldRestoreDecides) => {
             cluster.restore = cluster.restore.map(|_| skep_ownership::Restore::Informed)
         }
-        Some(Bug::FragmentFounds) => cluster.kinship = Kinship::Heir,
-        Some(Bug::RestoreWaits) => cluster.kinship = Kinship::Fragment,
+        Some(Bug::FragmentFounds) => cluster.is_smaller = false,
+        Some(Bug::RestoreWaits) => (cluster.restore, cluster.is_smaller) = (None, true),
+        Some(Bug::MoveUnrecorded) if cluster.place == Place::Moved => {
+            cluster.place = Place::Unknown
+        }
+        Some(Bug::CloneUncontested) => session.is_elsewhere = false,
+        Some(Bug::EmptyStartIgnored) => cluster.is_empty_start = false,
+        Some(Bug::MinorityDecides) => cluster.presence = Presence::Quorum,
+        Some(Bug::PeersIgnored) => {
+            // The invariant needs the true fact.
+            let mut facts = facts.clone();
+            facts.cluster.peers = PeerData::Unknown;
+            return step(&facts);
+        }
         _ => {}
     }
     let mut decision = step(facts);

@@ -2,12 +2,14 @@
 
 use skep_explore::Violation;
 use skep_ownership::{
-    Action, Admission, Beginning, BranchMark, Comparison, Decision, Facts, ForkChange, Kinship,
-    Liveness, Log, Membership, Permit, Presence, Request, Restore, State, Tenure, Verdict,
+    Action, Admission, Beginning, BranchMark, Comparison, Decision, Facts, ForkChange, Liveness,
+    Log, Membership, PeerData, Permit, Place, Presence, Request, Restore, State, Tenure, Verdict,
 };
 
 use crate::bugs::{Bug, decide};
-use crate::world::{Session, World, ensure};
+use crate::coverage;
+use crate::view::View;
+use crate::world::{STANDBY, Session, UNRECORDED, World, ensure};
 
 /// What outlives a restart.
 #[derive(Clone, Copy, Default, Hash)]
@@ -26,6 +28,12 @@ pub struct Volumes {
     /// For a restore, the work that the operator knew of.
     pub restored: Option<u8>,
     pub is_fragment: bool,
+    /// Whether it has another name than the owner.
+    pub is_unrelated: bool,
+    /// Whether it is an empty start that is neither reported nor accepted.
+    pub is_unchecked: bool,
+    /// Where it last had the session.
+    pub site: Option<usize>,
     pub request: Option<Request>,
 }
 
@@ -59,12 +67,26 @@ pub struct Write {
 }
 
 impl World {
-    /// The decision of a cluster's first broker, or of the one with the stale cache.
-    pub fn decide(&self, at: usize, is_stale: bool) -> (Facts<u8>, Decision<u8>) {
+    /// The decision of a broker with this view of its cluster.
+    pub fn decide(&self, at: usize, view: View) -> (Facts<u8>, Decision<u8>) {
+        let mut facts = self.facts(at, view);
+        view.restrict(&mut facts, self.session.holder.is_some());
+        let decision = decide(self.bug, &mut facts);
+        if self.is_wide {
+            coverage::record(&facts, &decision);
+        }
+        (facts, decision)
+    }
+
+    fn facts(&self, at: usize, view: View) -> Facts<u8> {
         let (cluster, session) = (&self.clusters[at], &self.session);
         let own = &cluster.volumes;
-        let log = if is_stale { own.stale_log } else { own.log };
-        let mut facts = Facts {
+        let log = if view == View::Stale {
+            own.stale_log
+        } else {
+            own.log
+        };
+        Facts {
             session: skep_ownership::Session {
                 log: session.log,
                 membership: if session.holder == Some(at) {
@@ -72,6 +94,8 @@ impl World {
                 } else {
                     Membership::Outside
                 },
+                exists: true,
+                is_elsewhere: session.site != at,
                 may_run: true,
                 liveness: cluster.liveness,
                 is_probed: false,
@@ -84,18 +108,22 @@ impl World {
                 log,
                 known_logs: own.log.into_iter().chain(own.begun).collect(),
                 verdict: own.verdict,
-                kinship: if own.is_fragment {
-                    Kinship::Fragment
-                } else {
-                    Kinship::Heir
-                },
+                is_empty_start: own.is_unchecked,
+                is_held: false,
                 restore: own.restored.map(|known| match self.owed & !known {
                     0 => Restore::Informed,
                     _ => Restore::Outdated,
                 }),
-                is_original: false,
-                has_unrecorded_twin: false,
-                defers: false,
+                peers: PeerData::Unknown,
+                has_owners_name: !own.is_unrelated,
+                is_new: true,
+                is_smaller: own.is_fragment,
+                is_pod: false,
+                place: match own.site {
+                    None => Place::Unknown,
+                    Some(site) if site == at => Place::Same,
+                    Some(_) => Place::Moved,
+                },
                 is_in_owners_place: self.owners_site == at,
                 presence: Presence::Quorum,
                 has_all_responses: true,
@@ -110,11 +138,34 @@ impl World {
                     (false, false) => Comparison::Pending,
                 },
                 tenure: cluster.tenure,
-                request: own.request,
+                request: match log {
+                    Some(UNRECORDED) => Some(Request::Promotion),
+                    _ => own.request,
+                },
             },
-        };
-        let decision = decide(self.bug, &mut facts);
-        (facts, decision)
+        }
+    }
+
+    /// Remembers the verdict of a step.
+    fn remember(&mut self, at: usize, verdict: Option<Verdict>) -> Result<(), Violation> {
+        let (own, is_owners_site) = (self.clusters[at].volumes, self.owners_site == at);
+        match verdict {
+            Some(Verdict::Writer) => {
+                let has_moved = own.site.is_some_and(|it| it != at);
+                ensure(!has_moved || is_owners_site, "a move begins a timeline")?;
+                self.clusters[at].volumes.site = Some(at);
+            }
+            Some(Verdict::Clone) if own.site == Some(at) && !is_owners_site => ensure(
+                self.session.site == at
+                    || self
+                        .log(own.log)
+                        .is_none_or(|it| !it.has_moved || it.mark.is_some()),
+                "a clone beside its original is a fork",
+            )?,
+            _ => {}
+        }
+        self.clusters[at].volumes.verdict = verdict.or(own.verdict);
+        Ok(())
     }
 
     /// The second comparison of a recovery.
@@ -127,12 +178,13 @@ impl World {
     }
 
     /// Takes one step. Returns whether it had an effect outside the permit.
-    pub fn step(&mut self, at: usize, is_stale: bool) -> Result<bool, Violation> {
-        let (facts, decision) = self.decide(at, is_stale);
+    pub fn step(&mut self, at: usize, view: View) -> Result<bool, Violation> {
+        let (facts, decision) = self.decide(at, view);
+        view.check(&facts, &decision)?;
+        self.remember(at, decision.verdict)?;
         let (log, cluster) = (facts.cluster.log, &mut self.clusters[at]);
         let own = &mut cluster.volumes;
-        own.verdict = decision.verdict.or(own.verdict);
-        if !is_stale {
+        if view == View::Complete {
             cluster.permit = cluster.permit.after(&facts, decision.state);
             cluster.has_served |= cluster.permit.commands == Admission::Accept;
         }
@@ -141,7 +193,7 @@ impl World {
             site: Some(at),
             log,
             work: own.work,
-            forgoes: match (own.request, log) {
+            forgoes: match (facts.cluster.request, log) {
                 // After an empty start, a restore asks by a rule of its own.
                 (None, None) => own.restored.unwrap_or(u8::MAX),
                 (None, Some(_)) => 0,
@@ -151,21 +203,22 @@ impl World {
             change: ForkChange::Keep,
         };
         match decision.action {
+            None if !matches!(view, View::Complete | View::Stale) => return Ok(false),
             None => {
                 cluster.liveness = Liveness::Unknown;
                 own.request
                     .take_if(|it| *it != Request::InPlace || decision.state == State::Owner);
                 return Ok(false);
             }
-            Some(Action::Pause | Action::Join | Action::Split) => return Ok(false),
-            Some(Action::Adopt(_)) if is_stale => own.stale_log = None,
+            Some(Action::Pause | Action::Join) => return Ok(false),
+            Some(Action::Adopt(_)) if view == View::Stale => own.stale_log = None,
             Some(Action::Adopt(new)) => {
                 (own.stale_log, own.log, own.begun) = (own.log, Some(new), None);
                 (own.has_diverged, own.has_all_work, cluster.is_compared) = (false, false, false);
             }
             Some(Action::Compare) => {
-                own.has_diverged |=
-                    log.is_some_and(|it| self.archives[usize::from(it)] & !own.work != 0);
+                let archive = log.and_then(|it| self.archives.get(usize::from(it)));
+                own.has_diverged |= archive.is_some_and(|it| it & !own.work != 0);
                 cluster.is_compared = true;
             }
             Some(Action::Diverge) => (own.has_diverged, own.has_all_work) = (true, false),
@@ -190,7 +243,12 @@ impl World {
         let Cluster {
             volumes, liveness, ..
         } = self.clusters[at];
-        if volumes.request != Some(Request::Choose) {
+        if volumes.request != Some(Request::Choose) && volumes.log != Some(UNRECORDED) {
+            ensure(!volumes.is_unchecked, "an empty start is recorded first")?;
+            ensure(
+                !volumes.is_unrelated || volumes.log.is_some() || self.owners_site == at,
+                "a foreign store stays",
+            )?;
             let is_over = self.session.holder.is_none()
                 || self
                     .log(self.session.log)
@@ -218,6 +276,7 @@ impl World {
         let has_former_intent = self.session.has_intent || self.session.has_former_intent;
         self.session = Session {
             holder: Some(at),
+            site: at,
             log,
             has_intent: false,
             has_former_intent,
@@ -258,6 +317,7 @@ impl World {
             id,
             mark: None,
             is_superseded: false,
+            has_moved: false,
         });
         id
     }
@@ -269,7 +329,15 @@ impl World {
             "no late write",
         )?;
         let log = match (write.beginning, write.log) {
-            (Some(Beginning::Resume), Some(log)) => {
+            (Some(_), Some(UNRECORDED)) => {
+                let log = self.supersede(write.work);
+                self.clusters[STANDBY].volumes.log = log;
+                if self.session.log == Some(UNRECORDED) {
+                    self.session.log = log;
+                }
+                log
+            }
+            (Some(Beginning::Resume | Beginning::Move), Some(log)) => {
                 ensure(
                     write
                         .sender
@@ -285,9 +353,12 @@ impl World {
             (Some(_), _) => Some(self.add_log(write.work)),
             (None, log) => log,
         };
+        let is_move = write.beginning == Some(Beginning::Move);
+        let keeps_mark = write.change == ForkChange::Keep && (is_move || write.beginning.is_none());
         for one in &mut self.history.logs {
+            one.has_moved |= is_move && Some(one.id) == log;
             one.mark = match Some(one.id) == log {
-                true => one.mark.filter(|_| write.beginning.is_none()),
+                true => one.mark.filter(|_| keeps_mark),
                 false => write
                     .change
                     .apply(one.mark, Some(one.id) == self.history.current),
@@ -299,7 +370,7 @@ impl World {
             let finder = match beginning {
                 Beginning::First => write.site,
                 Beginning::Branch => write.sender,
-                Beginning::Resume => None,
+                Beginning::Resume | Beginning::Move => None,
             };
             finder
                 .into_iter()

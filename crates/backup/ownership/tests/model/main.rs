@@ -1,11 +1,13 @@
 //! Checks [`skep_ownership::step`] in every interleaving of two clusters and a standby.
 //!
 //! The model assumes conditional writes, that the comparison with an archive is exact, and that a
-//! write to an archive arrives within a liveness probe. A store outage is a cluster that takes no
-//! steps. The histories test the code around the decision.
+//! write to an archive arrives within a liveness probe. A cluster is one broker that sees all of it;
+//! the others take steps with a stale or partial view. The histories test the code around the decision.
 
 mod bugs;
 mod cluster;
+mod coverage;
+mod view;
 mod world;
 
 use skep_explore::{Model, explore};
@@ -19,6 +21,19 @@ fn invariants_hold_in_every_state() {
     let states = explore(World::new(incidents, None)).unwrap();
     println!("{states} states with {incidents} incidents");
     assert!(states > 100_000);
+}
+
+#[test]
+fn every_fact_state_and_action_is_reached() {
+    let states = explore(World::wide(2, None)).unwrap();
+    println!("{states} states with partial views");
+    assert_eq!(coverage::unreached(), [""; 0]);
+}
+
+#[test]
+#[ignore = "takes minutes"]
+fn invariants_hold_with_partial_views_and_three_incidents() {
+    println!("{} states", explore(World::wide(3, None)).unwrap());
 }
 
 /// One incident deeper than the search of all states can afford.
@@ -38,7 +53,10 @@ fn clone_that_works_during_a_recovery_opens_a_fork() {
 #[test]
 fn planted_bugs_are_found() {
     let missed = BUGS.iter().filter(|(bug, incidents, violation)| {
-        let found = explore(World::new(*incidents, Some(*bug)));
+        let found = explore(match bug {
+            Bug::MinorityDecides | Bug::PeersIgnored => World::wide(*incidents, Some(*bug)),
+            _ => World::new(*incidents, Some(*bug)),
+        });
         println!("{bug:?}: {found:?}");
         found.err().is_none_or(|it| it.violation != *violation)
     });

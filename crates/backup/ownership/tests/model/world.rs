@@ -2,15 +2,19 @@
 
 use skep_explore::{Model, Violation};
 use skep_ownership::{
-    Access, Admission, BranchMark, History, Liveness, Log, Request, State, Tenure,
+    Access, Admission, BranchMark, History, Liveness, Log, Request, State, Tenure, Verdict,
 };
 
 use crate::bugs::Bug;
 use crate::cluster::{Cluster, Volumes, Write};
+use crate::coverage;
+use crate::view::{PARTIAL_VIEWS, View};
 
 const PRODUCTION: usize = 0;
 pub const COPY: usize = 1;
-const STANDBY: usize = 2;
+pub const STANDBY: usize = 2;
+/// The log of a promoted standby until the history has it.
+pub const UNRECORDED: u8 = u8::MAX;
 /// More rounds than any cluster needs without further incidents.
 const ROUNDS_MAX: usize = 60;
 
@@ -18,6 +22,7 @@ const ROUNDS_MAX: usize = 60;
 pub struct Session {
     /// `None` once its members have stopped, which only a probe can find out.
     pub holder: Option<usize>,
+    pub site: usize,
     pub log: Option<u8>,
     pub has_intent: bool,
     pub has_former_intent: bool,
@@ -26,6 +31,9 @@ pub struct Session {
 #[derive(Clone, Hash)]
 pub struct World {
     pub bug: Option<Bug>,
+    /// Whether it has partial views, outages, unrelated clusters and unrecorded promotions. They
+    /// multiply the states, and only then is the coverage recorded.
+    pub is_wide: bool,
     /// How many more may happen.
     incidents: u8,
     pub clusters: [Cluster; 3],
@@ -50,12 +58,14 @@ pub enum Content {
     Undo,
     Empty,
     Fragment,
+    Unrelated,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub enum Event {
-    Step(usize),
-    StaleStep(usize),
+    Step(usize, View),
+    /// An empty start is reported or accepted.
+    Check(usize),
     Work(usize),
     Start(usize),
     Answer,
@@ -69,6 +79,10 @@ pub enum Event {
     /// `skep cluster recover` at production, which forces a new cluster record.
     Recover,
     Promote,
+    /// A promotion that the history does not record, because the standby was using a copy of it.
+    PromoteElsewhere,
+    /// A request to the store fails.
+    Outage(usize),
 }
 
 pub fn ensure(holds: bool, violation: Violation) -> Result<(), Violation> {
@@ -80,6 +94,7 @@ impl World {
     pub fn new(incidents: u8, bug: Option<Bug>) -> World {
         let mut world = World {
             bug,
+            is_wide: false,
             incidents,
             clusters: Default::default(),
             session: Session {
@@ -103,6 +118,7 @@ impl World {
             volumes: Volumes {
                 work: 1,
                 log: Some(world.add_log(1)),
+                site: Some(PRODUCTION),
                 ..Volumes::default()
             },
             is_running: true,
@@ -112,6 +128,13 @@ impl World {
         };
         assert_eq!(world.settle(), Ok(()));
         world
+    }
+
+    pub fn wide(incidents: u8, bug: Option<Bug>) -> World {
+        World {
+            is_wide: true,
+            ..World::new(incidents, bug)
+        }
     }
 
     pub fn log(&self, id: Option<u8>) -> Option<&Log<u8>> {
@@ -169,13 +192,14 @@ impl World {
     }
 
     fn volumes(&self, content: Content) -> Volumes {
-        let (empty, log) = (Volumes::default(), Some(0));
+        let (log, site) = (Some(0), Some(PRODUCTION));
+        let empty = Volumes::default();
         match content {
             Content::Clone => Volumes {
                 request: None,
                 ..self.clusters[PRODUCTION].volumes
             },
-            Content::Snapshot => Volumes { log, ..empty },
+            Content::Snapshot => Volumes { log, site, ..empty },
             Content::Restore => Volumes {
                 work: self.current_work(),
                 restored: Some(self.owed),
@@ -183,11 +207,20 @@ impl World {
             },
             Content::Undo => Volumes {
                 log,
+                site,
                 work: self.archives[0],
                 request: Some(Request::InPlace),
                 ..empty
             },
-            Content::Empty => empty,
+            Content::Empty => Volumes {
+                is_unchecked: true,
+                verdict: Some(Verdict::New),
+                ..empty
+            },
+            Content::Unrelated => Volumes {
+                is_unrelated: true,
+                ..empty
+            },
             Content::Fragment => Volumes {
                 is_fragment: true,
                 ..empty
@@ -201,10 +234,15 @@ impl World {
         own.has_all_work = self.archives[usize::from(own.log.unwrap_or(0))] & !own.work == 0;
     }
 
+    /// Adds the log of a promoted standby.
+    pub fn supersede(&mut self, work: u8) -> Option<u8> {
+        self.history.logs[usize::from(self.history.current.unwrap_or(0))].is_superseded = true;
+        Some(self.add_log(work))
+    }
+
     fn promote(&mut self) {
         let work = self.current_work();
-        self.history.logs[usize::from(self.history.current.unwrap_or(0))].is_superseded = true;
-        let log = Some(self.add_log(work));
+        let log = self.supersede(work);
         (self.history.current, self.owners_site) = (log, STANDBY);
         self.next_revision();
         self.install(
@@ -217,10 +255,47 @@ impl World {
         );
     }
 
+    fn promote_elsewhere(&mut self) {
+        let volumes = Volumes {
+            log: Some(UNRECORDED),
+            work: self.current_work(),
+            ..Volumes::default()
+        };
+        self.install(STANDBY, volumes);
+    }
+
+    fn fail(&mut self, at: usize) -> Result<(), Violation> {
+        let cluster = &mut self.clusters[at];
+        let was_refused = cluster.permit.commands == Admission::Refuse;
+        cluster.permit = cluster.permit.after_failure(true);
+        coverage::record_state(cluster.permit.state);
+        let is_refused = cluster.permit.commands == Admission::Refuse;
+        cluster.has_served |= !is_refused;
+        ensure(
+            is_refused == was_refused,
+            "an outage changes no restriction",
+        )
+    }
+
+    /// The partial views in which a broker would do something else than with the complete one.
+    fn other_steps(&self, at: usize) -> impl Iterator<Item = Event> {
+        let complete = self.decide(at, View::Complete).1;
+        let differs = move |view: &View| {
+            let (facts, decision) = self.decide(at, *view);
+            let has_effect = decision.action.is_some() || decision.verdict != complete.verdict;
+            has_effect && decision != complete || view.check(&facts, &decision).is_err()
+        };
+        let views = PARTIAL_VIEWS.into_iter().filter(differs);
+        views.map(move |view| Event::Step(at, view))
+    }
+
     /// Archives a unit of work, as the guard of the store would allow it now.
     fn work(&mut self, at: usize) -> Result<(), Violation> {
-        let is_stale = self.clusters[at].volumes.stale_log.is_some();
-        let (facts, decision) = self.decide(at, is_stale);
+        let view = match self.clusters[at].volumes.stale_log {
+            Some(_) => View::Stale,
+            None => View::Complete,
+        };
+        let (facts, decision) = self.decide(at, view);
         let permit = self.clusters[at].permit.after(&facts, decision.state);
         let Some(log) = self
             .log(facts.cluster.log)
@@ -273,7 +348,8 @@ impl World {
                     (Liveness::Awaited, None) => self.clusters[at].liveness = Liveness::Silent,
                     _ => {}
                 }
-                is_busy |= self.step(at, false)?;
+                self.clusters[at].volumes.is_unchecked = false;
+                is_busy |= self.step(at, View::Complete)?;
             }
             if !is_busy {
                 return Ok(());
@@ -289,8 +365,11 @@ impl World {
             let Cluster {
                 permit, volumes, ..
             } = self.clusters[at];
+            let is_foreign = permit.state == State::Foreign
+                && volumes.log.is_none()
+                && volumes.restored.is_none();
             ensure(
-                permit.state == State::Owner || permit.commands == Admission::Refuse,
+                permit.state == State::Owner || permit.commands == Admission::Refuse || is_foreign,
                 "served work is archived",
             )?;
             // Beside its running cluster, a fragment is told to rejoin.
@@ -342,10 +421,11 @@ impl Model for World {
             );
             let possible = [
                 (!cluster.is_running, Event::Start(at)),
-                (is_free, Event::Step(at)),
+                (is_free, Event::Step(at, View::Complete)),
+                (cluster.volumes.is_unchecked, Event::Check(at)),
                 (
                     is_free && cluster.volumes.stale_log.is_some(),
-                    Event::StaleStep(at),
+                    Event::Step(at, View::Stale),
                 ),
                 (
                     is_free && cluster.has_served && !cluster.has_worked,
@@ -361,7 +441,14 @@ impl Model for World {
                 ),
                 (cluster.is_running && has_incident, Event::Kill(at)),
                 (is_free && has_incident, Event::Choose(at)),
+                (is_free && has_incident && self.is_wide, Event::Outage(at)),
             ];
+            events.extend(
+                (is_free && self.is_wide)
+                    .then(|| self.other_steps(at))
+                    .into_iter()
+                    .flatten(),
+            );
             events.extend(
                 possible
                     .into_iter()
@@ -385,7 +472,11 @@ impl Model for World {
                     && !production.volumes.has_diverged)
                     .then_some(Event::Recover),
             );
-            events.extend((!self.is_used[STANDBY]).then_some(Event::Promote));
+            if !self.is_used[STANDBY] {
+                events.push(Event::Promote);
+                events.extend(self.is_wide.then_some(Event::PromoteElsewhere));
+            }
+            events.extend(self.is_wide.then_some(Event::Install(COPY, Unrelated)));
         }
         events
     }
@@ -400,11 +491,13 @@ impl Model for World {
                     | Event::Choose(_)
                     | Event::Recover
                     | Event::Promote
+                    | Event::PromoteElsewhere
+                    | Event::Outage(_)
             ),
         });
         match event {
-            Event::Step(at) => _ = self.step(at, false)?,
-            Event::StaleStep(at) => _ = self.step(at, true)?,
+            Event::Step(at, view) => _ = self.step(at, view)?,
+            Event::Check(at) => self.clusters[at].volumes.is_unchecked = false,
             Event::Work(at) => self.work(at)?,
             Event::Start(at) => self.clusters[at].is_running = true,
             Event::Answer => self.answer(),
@@ -415,6 +508,8 @@ impl Model for World {
             Event::Choose(at) => self.clusters[at].volumes.request = Some(Request::Choose),
             Event::Recover => self.recover(),
             Event::Promote => self.promote(),
+            Event::PromoteElsewhere => self.promote_elsewhere(),
+            Event::Outage(at) => self.fail(at)?,
         }
         Ok(())
     }
@@ -422,7 +517,7 @@ impl Model for World {
     fn check(&self) -> Result<(), Violation> {
         let owners = self
             .running()
-            .filter(|at| self.decide(*at, false).1.state == State::Owner);
+            .filter(|at| self.decide(*at, View::Complete).1.state == State::Owner);
         ensure(owners.count() <= 1, "one owner")?;
         let open = self
             .history

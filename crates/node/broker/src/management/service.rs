@@ -248,7 +248,7 @@ impl Service for AdminService {
             .node
             .store
             .as_ref()
-            .map(|store| store.owned.key_or_token()))
+            .map(|store| store.owned.key_or_token().to_string()))
     }
 
     async fn get_writer(&self, _: admin::GetWriter) -> Reply<Option<admin::WriterStatus>> {

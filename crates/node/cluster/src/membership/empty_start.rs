@@ -6,55 +6,19 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use skep_backup::history::Recorded;
-use skep_backup::{BackupError, BackupState, RetryPolicy};
-use skep_backup_service::store::OwnedStore;
-use skep_blob::hidden_backups;
+use skep_backup_service::store::{OwnedStore, Predecessor};
 use skep_config::OnEmptyStart;
 use skep_data_dir::EmptyStart;
-use skep_system::clock::now_ms;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 use tracing::warn;
 
-use super::Membership;
 use super::report::Request;
+use super::{Membership, UNSETTLED_INTERVAL};
 
-/// Pause before a store that cannot be read is asked again.
-const STORE_PAUSE: Duration = Duration::from_secs(2);
 /// A broker with a new disk learns within this time that its cluster has data.
 const WAIT_UNLOGGED: Duration = Duration::from_secs(2);
-const LAYOUT_PAUSE: Duration = Duration::from_secs(20);
 
 const CHOICE: &str = "Restore the data with 'skep restore cluster', or continue without it with 'skep cluster accept-empty'";
-
-/// What is known of the store.
-#[derive(Default)]
-pub(super) enum Finding {
-    #[default]
-    Pending,
-    Unreadable(String),
-    /// With the number of the owner's brokers; 0 if it is unknown.
-    Backups(u32),
-    Nothing,
-}
-
-async fn inspect(owned: &OwnedStore) -> Result<Finding, BackupError> {
-    let store = owned.unguarded();
-    let recorded = Recorded::read(&*store, now_ms(), &RetryPolicy::never()).await?;
-    // After an outage of the store, the cluster's own first backup may be there already.
-    let is_own =
-        matches!(recorded.history.all(), [only] if Some(&only.log) == owned.key().as_ref());
-    let has_backups = recorded
-        .backups
-        .iter()
-        .any(|one| one.state == BackupState::Completed);
-    Ok(
-        match has_backups && !is_own || hidden_backups(&*store).await?.is_some() {
-            true => Finding::Backups(recorded.owners_size(&*store).await?),
-            false => Finding::Nothing,
-        },
-    )
-}
 
 impl Membership {
     pub(super) fn empty_start(&self) -> EmptyStart {
@@ -71,30 +35,21 @@ impl Membership {
         }
     }
 
-    /// Reads the store until it is known whether this is an empty start.
-    pub(super) async fn inspect_store(&self) {
+    pub(super) fn predecessor(&self) -> Predecessor {
+        (self.host.store()).map_or(Predecessor::Absent, OwnedStore::predecessor)
+    }
+
+    /// Follows the store's ownership state, which waits until it is known whether this is an empty start.
+    pub(super) async fn check_empty_start(&self) {
+        self.settle_empty_start();
+        let has_directory = self.router.local.role.ownership().is_some();
+        let Some(store) = self.host.store().filter(|_| has_directory) else {
+            return;
+        };
+        let mut permits = store.subscribe();
         while self.empty_start() == EmptyStart::Unchecked {
-            let found = match self.host.store() {
-                Some(store) => inspect(store).await,
-                None => Ok(Finding::Nothing),
-            };
-            let is_known = found.is_ok();
-            self.state().finding = found.unwrap_or_else(|it| Finding::Unreadable(it.to_string()));
-            if is_known {
-                self.settle_empty_start();
-                break;
-            }
-            sleep(STORE_PAUSE).await;
-        }
-        // The brokers that it waits for may be removed meanwhile.
-        while let Some(store) = self.host.store()
-            && self.lacks_brokers()
-            && self.awaits_decision()
-        {
-            sleep(LAYOUT_PAUSE).await;
-            if let Ok(found @ Finding::Backups(1..)) = inspect(store).await {
-                self.state().finding = found;
-            }
+            let _ = timeout(UNSETTLED_INTERVAL, permits.changed()).await;
+            self.settle_empty_start();
         }
     }
 
@@ -111,10 +66,10 @@ impl Membership {
     pub(super) fn settle_empty_start(&self) {
         let (before, peers) = (self.empty_start(), self.peers());
         let has_begun = !self.router.view.led().is_empty() && peers.len() == self.connected().len();
-        let own = match self.state().finding {
-            Finding::Nothing => EmptyStart::No,
+        let own = match self.predecessor() {
+            Predecessor::Absent => EmptyStart::No,
             // A replaced disk has found backups too, but its peers have answered the question.
-            Finding::Backups(_) if has_begun && before == EmptyStart::Unchecked => {
+            Predecessor::Found(_) if has_begun && before == EmptyStart::Unchecked => {
                 EmptyStart::Reported
             }
             _ => EmptyStart::Unchecked,
@@ -147,7 +102,7 @@ impl Membership {
     fn lacks_brokers(&self) -> bool {
         let cluster = &self.config.cluster;
         cluster.internal.iter().any(|it| !it.contacts.is_empty())
-            && matches!(self.state().finding, Finding::Backups(size) if size > cluster.size())
+            && matches!(self.predecessor(), Predecessor::Found(size) if size > cluster.size())
     }
 
     /// The report of an empty start that is not accepted.
@@ -163,10 +118,10 @@ impl Membership {
             ));
         }
         self.awaits_decision().then(|| {
-            let store = match &self.state().finding {
-                Finding::Backups(_) => "has the data of an earlier one".to_owned(),
-                Finding::Unreadable(error) => format!("cannot be read ({error})"),
-                Finding::Pending | Finding::Nothing => "has not answered yet".to_owned(),
+            let store = match self.predecessor() {
+                Predecessor::Found(_) => "has the data of an earlier one".to_owned(),
+                Predecessor::Unreadable(error) => format!("cannot be read ({error})"),
+                Predecessor::Pending | Predecessor::Absent => "has not answered yet".to_owned(),
             };
             format!("This cluster is empty and waits (zeebe.broker.data.backup.onEmptyStart), because its backup store {store}. {CHOICE}")
         })

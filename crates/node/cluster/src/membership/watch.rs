@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skep_backup::RestoreError;
+use skep_backup_service::store::Predecessor;
 use skep_config::OnEmptyStart;
 use skep_data_dir::ownership::Ownership;
 use skep_data_dir::{Census, EmptyStart, Reset, RestoreMarker, Switch, record_fingerprint};
@@ -12,7 +13,6 @@ use skep_recovery::standby::{Adoption, adopt};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, warn};
 
-use super::empty_start::Finding;
 use super::quorum::groups;
 use super::rejoin::Situation;
 use super::report::{Content, Report, Reports};
@@ -46,7 +46,7 @@ impl Membership {
     pub async fn run(self: Arc<Self>) {
         let watching = async { self.departure.send_replace(Some(self.watch().await)) };
         tokio::join!(
-            self.inspect_store(),
+            self.check_empty_start(),
             self.log_wait(),
             self.confirm_files(),
             watching
@@ -153,7 +153,7 @@ impl Membership {
         // However slow they are, they may have its data.
         let would_found = is_empty && layout.size() == 1;
         let is_unchecked = self.empty_start() == EmptyStart::Unchecked
-            && matches!(self.state().finding, Finding::Pending);
+            && self.predecessor() == Predecessor::Pending;
         let patience = if is_unchecked {
             LAYOUT_TIMEOUT
         } else {

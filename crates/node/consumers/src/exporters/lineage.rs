@@ -339,7 +339,7 @@ impl Lineage for StoreLineage {
         let mut cause = None;
         if self.store.is_some() {
             let Ancestry { history, log, .. } = self.recorded()?;
-            cause = history.last_of(&log).map(|one| one.cause);
+            cause = history.cause_of(&log);
         }
         Ok(match cause {
             Some(Cause::Promotion) => Descent::Promotion,

@@ -134,24 +134,9 @@ impl World {
         second.start(second.brokers())?;
         let mut production = std::mem::replace(&mut self.primary, second);
         self.promise_backups()?;
-        let earlier = self.promises.len();
         self.check_present()?;
         self.await_protection()?;
         self.check_store()?;
-        // A clone's work gets its own timeline only when the original returns.
-        for promise in self
-            .promises
-            .iter_mut()
-            .skip(earlier)
-            .filter(|_| origin == Origin::Clone)
-        {
-            promise.timeline += 1;
-            promise
-                .selection
-                .timeline
-                .iter_mut()
-                .for_each(|it| *it += 1);
-        }
 
         let (tested, during_ms) = (&self.primary.orders - &production.orders, now_ms());
         if !keeps_running {

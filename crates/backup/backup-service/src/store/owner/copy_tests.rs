@@ -1,4 +1,4 @@
-//! Clones and rollbacks of volumes. All brokers have the same place and no known process, as in pods.
+//! Clones and rollbacks of volumes. Unless they move, brokers keep their places, as in pods.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
@@ -29,6 +29,10 @@ struct Cluster {
 
 impl Cluster {
     async fn start(store: &BlobRef, volumes: &TempDir, plan: Plan) -> Cluster {
+        Cluster::start_on("skep", store, volumes, plan).await
+    }
+
+    async fn start_on(hosts: &str, store: &BlobRef, volumes: &TempDir, plan: Plan) -> Cluster {
         let link = Arc::new(FaultyBlobStore::new(Arc::clone(store), plan));
         let mut brokers = Vec::new();
         for node in 0..3 {
@@ -36,7 +40,7 @@ impl Cluster {
             let broker = Claimant {
                 cluster_size: 3,
                 node,
-                place: format!("skep-{node}:/data"),
+                place: format!("{hosts}-{node}:/data"),
                 ..claimant("orders", directory)
             };
             let owned = open(&(link.clone() as BlobRef), broker).await;
@@ -189,6 +193,51 @@ async fn clone_stays_isolated_until_its_take_over_branches() {
                 .all(|one| !one.permit().allows(Access::Export))
         );
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_move_begins_one_timeline_and_a_restart_none() {
+    let (store, volumes, mut cluster, key) = original(Plan::None).await;
+    for (hosts, is_clean, expected) in [("new", true, 2), ("new", false, 2), ("skep", false, 3)] {
+        for broker in cluster.brokers.iter().filter(|_| is_clean) {
+            broker.leave_session(false).await;
+        }
+        drop(cluster);
+        cluster = Cluster::start_on(hosts, &store, &volumes, Plan::None).await;
+        assert_eq!(cluster.settle(State::Owner).await.unwrap(), key);
+        assert_eq!(
+            (timelines(&store).await, cluster.brokers[0].problem()),
+            (expected, None)
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_original_that_returns_beside_its_clone_opens_a_fork() {
+    let (store, volumes, owner, key) = original(Plan::None).await;
+    drop(owner);
+    let copies = clone_of(&volumes);
+    let clone = Cluster::start_on("test", &store, &copies, Plan::None).await;
+    clone.settle(State::Owner).await;
+
+    // A further copy has no branch.
+    let others = clone_of(&volumes);
+    let other = Cluster::start_on("other", &store, &others, Plan::None).await;
+    other.settle(State::Isolated).await;
+    assert_eq!(clone.brokers[0].fork(), None);
+
+    let owner = Cluster::start(&store, &volumes, Plan::None).await;
+    owner.settle(State::Isolated).await;
+    let forks = [&owner, &clone, &other].map(|it| it.brokers[0].fork());
+    assert_eq!(forks, [Some(1), Some(1), None]);
+
+    clone.brokers[0].choose().await.unwrap();
+    owner.settle(State::Isolated).await;
+    assert_eq!(clone.settle(State::Owner).await.unwrap(), key);
+    assert_eq!(
+        (timelines(&store).await, clone.brokers[0].fork()),
+        (2, None)
+    );
 }
 
 #[tokio::test(start_paused = true)]

@@ -9,15 +9,15 @@ use skep_admin::{Ownership, WriterStatus};
 use skep_backup::history::WriterSession;
 use skep_backup::{BackupError, StoreOwner};
 use skep_blob::BlobError;
-use skep_ownership::{Action, Admission, BranchMark, Comparison, Decision, Request, State, step};
+use skep_ownership::{Action, Admission, Comparison, Decision, Request, State, step};
 use skep_system::backoff::Backoff;
 use skep_system::clock::now_ms;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{debug, warn};
 
-use super::OwnedStore;
 use super::observe::{Observation, Stored};
 use super::turns::Turns;
+use super::{OwnedStore, Predecessor};
 use crate::store::activation::STORE_TIMEOUT;
 use crate::store::session::POLLS;
 
@@ -33,6 +33,9 @@ const REGISTER_TIMEOUT: Duration = Duration::from_secs(10);
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(120);
 /// How often a waiting broker compares its view of the cluster, in memory.
 const VIEW_PAUSE: Duration = Duration::from_millis(50);
+/// How often a new data directory asks a store that cannot be read, and one that has backups: the
+/// brokers that it waits for may be removed meanwhile.
+const UNCHECKED_PAUSES: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(20)];
 /// Limits the actions of one attempt, other than pauses. Only conflicts need more than ten.
 const ACTIONS_MAX: u32 = 64;
 
@@ -46,6 +49,7 @@ pub(super) struct Outcome {
     pub failure: Option<BlobError>,
     pub owner: Option<StoreOwner>,
     pub fork: Option<u32>,
+    pub predecessor: Predecessor,
 }
 
 impl OwnedStore {
@@ -116,7 +120,7 @@ impl OwnedStore {
 
     /// Takes steps until a state lasts. The caller has the turn.
     async fn attempt(&self, request: Option<Request>) {
-        if self.is_read_only.load(Ordering::Acquire) {
+        if self.is_read_only() && !self.view().is_unchecked {
             return;
         }
         let (before, pending) = (self.permit().state, *self.request.borrow());
@@ -124,17 +128,14 @@ impl OwnedStore {
         self.sessions.withdraw_probe();
         match result {
             Ok((seen, state)) => {
-                // A mere copy has no branch in its original's fork.
-                let log = seen.facts.cluster.log.as_deref().unwrap_or_default();
-                let is_party = state == State::Owner
-                    || state == State::Isolated
-                        && (seen.twin.is_some()
-                            || seen.stored.head.history.mark_of(log) == Some(BranchMark::Open));
+                let is_party =
+                    state == State::Owner || state == State::Isolated && seen.has_branch();
                 *self.outcome() = Some(Outcome {
                     at: Instant::now(),
                     comparison: seen.facts.cluster.comparison,
                     session: seen.session,
                     failure: None,
+                    predecessor: seen.stored.predecessor,
                     owner: seen.stored.owner.or(seen.stored.stranger),
                     fork: seen.fork.filter(|_| is_party),
                 });
@@ -153,16 +154,30 @@ impl OwnedStore {
 
     fn fail(&self, error: BlobError) {
         let (former, is_transient) = (self.outcome().clone(), error.is_transient());
+        let predecessor = match self.predecessor() {
+            Predecessor::Pending | Predecessor::Unreadable(_) => {
+                Predecessor::Unreadable(error.to_string())
+            }
+            known => known,
+        };
         *self.outcome() = Some(Outcome {
             at: Instant::now(),
+            predecessor,
             session: self.sessions.current(),
             comparison: self.continuity.comparison(),
             failure: Some(error),
             fork: former.as_ref().and_then(|it| it.fork),
             owner: former.and_then(|it| it.owner),
         });
-        self.permit
-            .send_modify(|it| *it = it.after_failure(is_transient));
+        self.note_outage(is_transient);
+    }
+
+    /// An outage that ends before the partitions start must not let a copy serve.
+    fn note_outage(&self, is_transient: bool) {
+        if !self.is_read_only() {
+            self.permit
+                .send_modify(|it| *it = it.after_failure(is_transient));
+        }
     }
 
     /// Awaits requests to the store, but lets the cluster continue if they take long.
@@ -171,7 +186,7 @@ impl OwnedStore {
         if let Ok(result) = timeout(PATIENCE, &mut requests).await {
             return result;
         }
-        self.permit.send_modify(|it| *it = it.after_failure(true));
+        self.note_outage(true);
         requests.await
     }
 
@@ -196,7 +211,9 @@ impl OwnedStore {
                 .await?;
             let decision = step(&seen.facts);
             debug!(state = ?decision.state, action = ?decision.action, "store ownership");
-            self.remember(&decision, &seen).await;
+            if !seen.facts.cluster.is_held {
+                self.remember(&decision, &seen).await;
+            }
             let Some(action) = decision.action else {
                 if decision.state == State::Owner {
                     self.patiently(self.publish_floor()).await?;
@@ -310,7 +327,7 @@ impl OwnedStore {
                 let _turn = self.turn.lock().await;
                 if !self.is_settled() {
                     self.attempt(None).await;
-                } else if floor > former_floor && !self.is_read_only.load(Ordering::Acquire) {
+                } else if floor > former_floor && !self.is_read_only() {
                     // A restore must know of these keys. After a failure, the next check repeats it.
                     let _ = timeout(STORE_TIMEOUT, self.publish_floor()).await;
                 }
@@ -321,6 +338,11 @@ impl OwnedStore {
             }
             let is_settled = self.is_settled();
             let is_waiting = !self.permit().state.is_decided();
+            let pause_max = match self.predecessor() {
+                _ if !view.is_unchecked => CHECK_INTERVAL,
+                Predecessor::Pending | Predecessor::Unreadable(_) => UNCHECKED_PAUSES[0],
+                Predecessor::Absent | Predecessor::Found(_) => UNCHECKED_PAUSES[1],
+            };
             let view_changed = async {
                 while self.view() == view {
                     sleep(VIEW_PAUSE).await;
@@ -331,7 +353,7 @@ impl OwnedStore {
                 () = self.continuity.changed.notified() => backoff.reset(),
                 () = view_changed, if is_waiting => backoff.reset(),
                 () = self.await_permit(|it| it.state != State::Owner), if is_settled => backoff.reset(),
-                () = sleep(backoff.pause()), if !is_settled => { backoff.advance(); }
+                () = sleep(backoff.pause().min(pause_max)), if !is_settled => { backoff.advance(); }
             }
         }
     }
@@ -360,7 +382,7 @@ impl OwnedStore {
         let listening = async {
             loop {
                 sleep(POLLS[0]).await;
-                if self.is_behind_peers().await {
+                if !self.is_read_only() && self.is_behind_peers().await {
                     // The store's other users report an outage.
                     let _ = timeout(REGISTER_TIMEOUT, self.read_session(Duration::ZERO)).await;
                     self.continuity.changed.notify_one();

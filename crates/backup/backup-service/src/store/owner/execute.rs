@@ -10,14 +10,13 @@ use skep_backup::history::{
 };
 use skep_backup::{BackupError, RetryPolicy, StoreOwner};
 use skep_data_dir::{IdentityFile, KeptIdentity, write_store_owner};
-use skep_ownership::{Action, Beginning, BranchMark, ForkChange, Presence, Request};
+use skep_ownership::{Action, Beginning, BranchMark, Comparison, ForkChange, Presence, Request};
 use skep_system::clock::now_ms;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::OwnedStore;
 use super::observe::{Observation, branch_key};
-use crate::store::peers::RESTORED;
 use crate::store::session::random_name;
 
 /// How often a broker looks for the answer to its probe, or for further brokers.
@@ -73,6 +72,22 @@ fn mark(recorded: &mut Recorded, own: &str, change: ForkChange) {
     });
 }
 
+/// The timeline that a returning cluster has written last. If a clone has continued its log, that
+/// is the one before the move.
+fn contested(log: &str, seen: &Observation) -> Option<u32> {
+    let history = &seen.stored.head.history;
+    let last = history.last_of(log)?;
+    let is_here = |one: &&Timeline| seen.places.iter().any(|it| Some(it) == one.place.as_ref());
+    let before_move = history.before_moves(log).filter(is_here).last();
+    let own = match seen.facts.cluster.comparison {
+        // The beginning of a timeline names only one broker's place.
+        _ if history.current() == Some(last) => before_move.or(history.before_moves(log).last()),
+        Comparison::Diverged if !is_here(&last) => before_move,
+        _ => None,
+    };
+    Some(own.unwrap_or(last).number)
+}
+
 impl OwnedStore {
     /// Returns whether the observed history is still of use, with the session as last written.
     pub(super) async fn execute(
@@ -112,7 +127,7 @@ impl OwnedStore {
                 }
                 _ => (session.log, session.abandoned) = (log, seen.fork),
             },
-            Action::Contest | Action::Split | Action::Amend(_) | Action::Begin(..) => {
+            Action::Contest | Action::Amend(_) | Action::Begin(..) => {
                 self.change_history(action, &log, seen).await?;
                 return Ok(false);
             }
@@ -140,23 +155,18 @@ impl OwnedStore {
                 self.begin(recorded, beginning, change, seen).await?;
                 return Ok(());
             }
-            Action::Split => {
-                if let Some(twin) = &seen.twin {
-                    recorded.history.split(
-                        log,
-                        twin.log_time_ms.unwrap_or(twin.time_ms),
-                        twin.members.first().map(|it| it.place.clone()),
-                    );
-                }
-            }
             Action::Amend(change) => mark(&mut recorded, log, change),
             _ => {
                 warn!(
                     "another cluster has taken this cluster's place in the backup store; recording the fork"
                 );
-                if let Some(own) = recorded.history.last_of_mut(log) {
-                    own.mark = Some(BranchMark::Open);
-                }
+                let own = contested(log, seen);
+                recorded
+                    .history
+                    .set_marks(|one| match Some(one.number) == own {
+                        true => Some(BranchMark::Open),
+                        false => one.mark,
+                    });
             }
         }
         recorded.amend(&*self.store, &RetryPolicy::never()).await?;
@@ -170,10 +180,6 @@ impl OwnedStore {
             revision: former.revision,
             id: random_name(),
             abandoned: seen.fork.filter(|_| former.log == log),
-            log_time_ms: self
-                .continuity
-                .stored_time_ms(&log)
-                .filter(|it| *it > now_ms()),
             log,
             time_ms: now_ms(),
             former_intent: former
@@ -268,6 +274,9 @@ impl OwnedStore {
             };
         }
         let (history, restored) = (&recorded.history, self.restored.as_ref());
+        if let (Beginning::Move, Some(former)) = (beginning, history.current()) {
+            return former.after_move(now_ms());
+        }
         let is_first = history.all().iter().all(|one| one.log.is_empty());
         let cause = match beginning {
             _ if history.all().is_empty() => Cause::Start,
@@ -278,8 +287,8 @@ impl OwnedStore {
             _ => seen.stored.promotion.unwrap_or(Cause::TakeOver),
         };
         let members = match beginning {
-            Beginning::First => &seen.tokens,
-            _ => std::slice::from_ref(&activation.token),
+            Beginning::First => seen.tokens.iter().map(|it| it.name.clone()).collect(),
+            _ => vec![activation.token.clone()],
         };
         // A damaged file prevents the start of the broker.
         let kept = KeptIdentity::read(&self.directory).ok().flatten();
@@ -290,11 +299,7 @@ impl OwnedStore {
             origin: restored
                 .filter(|_| history.first_of(log).is_none())
                 .map(|it| it.origin.clone()),
-            members: Vec::from_iter(
-                members
-                    .iter()
-                    .map(|it| it.trim_end_matches(RESTORED).to_owned()),
-            ),
+            members,
             kept_identity: kept.map(|it| it.restore_id),
             legacy: is_first && !activation.is_first_run,
             ..Timeline::new(cause, log, now_ms())

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::future::OptionFuture;
-use skep_admin::{Ownership, WriterStatus};
+use skep_admin::{Ownership, Writer, WriterStatus};
 use skep_backup::history::{
     Cause, Head, History, Planner, Recorded, Search, Timeline, WriterSession, other_part,
     read_owner,
@@ -12,18 +12,18 @@ use skep_backup::testkit::Bug;
 use skep_backup::{
     BackupError, BackupState, ChunkHash, RestoreError, RetryPolicy, StoreOwner, read_backup,
 };
+use skep_blob::hidden_backups;
 use skep_ownership::{
-    BranchMark, Cluster, Comparison, Facts, Kinship, Log, Membership, Presence, Request, Restore,
-    Session, Verdict,
+    BranchMark, Cluster, Comparison, Facts, Log, Membership, PeerData, Place, Presence, Request,
+    Restore, Session, Verdict,
 };
 use skep_protocol::quorum;
 use skep_system::clock::now_ms;
 use tokio::time::Instant;
 
-use super::{OwnedStore, is_pod, line};
+use super::{OwnedStore, Predecessor, line};
 use crate::store::activation::timeline_name;
-use crate::store::peers::RESTORED;
-use crate::store::succession::{Succession, succession};
+use crate::store::peers::StoreKey;
 
 /// How long a quorum without a log waits for the other brokers.
 const ALL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -41,6 +41,8 @@ pub(super) struct Stored {
     pub stranger: Option<StoreOwner>,
     /// The cause to record, if the cluster was promoted and this history does not say so.
     pub promotion: Option<Cause>,
+    /// It is examined only for a new data directory.
+    pub predecessor: Predecessor,
     /// The number of the owner's brokers, if it matters and is known; otherwise 0.
     owners_size: u32,
     /// Whether a restore that has no timeline yet has not considered the present history.
@@ -54,12 +56,24 @@ pub(super) struct Observation {
     pub stored: Stored,
     pub peers: Vec<Option<WriterStatus>>,
     /// The keys or tokens of the peers, if this broker has no key.
-    pub tokens: Vec<String>,
+    pub tokens: Vec<StoreKey>,
     pub ownership: Option<Ownership>,
     /// The newest open branch besides the current timeline.
     pub fork: Option<u32>,
-    /// The session of a clone that has continued the cluster's log.
-    pub twin: Option<Box<WriterSession>>,
+    /// The hosts and data directories of the cluster's brokers.
+    pub places: Vec<String>,
+}
+
+impl Observation {
+    /// Whether the cluster's own work is an open branch. A mere copy has none in its original's fork.
+    pub fn has_branch(&self) -> bool {
+        let (history, cluster) = (&self.stored.head.history, &self.facts.cluster);
+        let mut open = history.open_branches();
+        open.any(|it| {
+            Some(&it.log) == cluster.log.as_ref()
+                && (history.last_of(&it.log) == Some(it) || cluster.place == Place::Same)
+        })
+    }
 }
 
 /// The key of a log that branches from another during a session. All members derive the same one.
@@ -69,29 +83,38 @@ pub(super) fn branch_key(log: &str, session: &WriterSession) -> String {
 }
 
 /// The logs that have one of these keys, or were begun with one of these tokens.
-pub(super) fn logs_of(history: &History, names: &[String]) -> Vec<String> {
-    let is_named = |key: &String| names.iter().any(|it| it.trim_end_matches(RESTORED) == key);
+pub(super) fn logs_of(history: &History, names: &[StoreKey]) -> Vec<String> {
+    let is_named = |key: &String| names.iter().any(|it| it.name == *key);
     let all = history.all().iter().filter(|it| !it.log.is_empty());
     all.filter(|it| is_named(&it.log) || it.members.iter().any(is_named))
         .map(|it| it.log.clone())
         .collect()
 }
 
+fn peer_data(peers: &[Option<WriterStatus>], tokens: &[StoreKey]) -> PeerData {
+    if peers.iter().flatten().any(|it| !it.evidence.log.is_empty()) {
+        PeerData::Log
+    } else if tokens.iter().any(|it| it.is_restored) {
+        PeerData::Restored
+    } else {
+        PeerData::Unknown
+    }
+}
+
 impl Stored {
+    /// An owner that has stored no layout has at least the members of its session.
+    fn owners_size(&self, session: &WriterSession) -> u32 {
+        match self.owners_size {
+            0 => session.members.len() as u32,
+            size => size,
+        }
+    }
+
     fn restore(&self) -> Restore {
         match self.is_restore_outdated {
             true => Restore::Outdated,
             false => Restore::Informed,
         }
-    }
-
-    /// Whether a clone's work is still recorded as that of its original.
-    fn lacks(&self, twin: &WriterSession) -> bool {
-        let is_theirs = |place| twin.members.iter().any(|it| Some(&it.place) == place);
-        self.head
-            .history
-            .last_of(&twin.log)
-            .is_some_and(|it| !is_theirs(it.place.as_ref()))
     }
 
     /// The search for a successor is slow in a long history, so only the `relevant` logs have one.
@@ -109,6 +132,7 @@ impl Stored {
                 .map_or(history.mark_of(&it.log), |open| open.mark),
             is_superseded: relevant.contains(&Some(&it.log))
                 && history.successor_of(&it.log).is_some(),
+            has_moved: history.before_moves(&it.log).next().is_some(),
         });
         skep_ownership::History {
             revision: self.head.revision,
@@ -157,6 +181,10 @@ impl OwnedStore {
             recorded: None,
             stranger: None,
             promotion: None,
+            predecessor: match self.view().is_unchecked {
+                true => Predecessor::Absent,
+                false => Predecessor::Pending,
+            },
             owners_size: 0,
             is_restore_outdated: false,
         };
@@ -185,6 +213,14 @@ impl OwnedStore {
             }
             (Some(_), _) => {}
             (None, _) => stored.stranger = self.stranger(&recorded).await?,
+        }
+        if key.is_none() && stored.predecessor == Predecessor::Absent {
+            let mut states = recorded.backups.iter().map(|it| it.state);
+            if states.any(|it| it == BackupState::Completed)
+                || hidden_backups(store).await?.is_some()
+            {
+                stored.predecessor = Predecessor::Found(stored.owners_size);
+            }
         }
         stored.recorded = Some(recorded);
         Ok(stored)
@@ -219,18 +255,34 @@ impl OwnedStore {
         }
     }
 
-    /// Reads the succession once for each foreign session, and keeps it after that was replaced.
-    async fn succession(
-        &self,
-        session: &WriterSession,
-        written: Option<u64>,
-    ) -> Result<Succession, BackupError> {
-        let known = || self.succession.lock();
-        if let Some(revision) = written.filter(|_| known().0 != session.id) {
-            let found = succession(&*self.store, &self.sessions.own, revision, session).await?;
-            *known() = (session.id.clone(), found);
+    /// Compares the places of the brokers with the revision at which they last had the session.
+    async fn place(&self, brokers: &[Writer], written: Option<u64>) -> Result<Place, BackupError> {
+        if let Some(revision) = written.filter(|it| *it != self.last_session.lock().revision) {
+            let read = WriterSession::at(&*self.store, revision).await?;
+            *self.last_session.lock() = read.unwrap_or_default();
         }
-        Ok(known().1.clone())
+        let last = self.last_session.lock();
+        let has = |is_same: fn(&Writer, &Writer) -> bool| {
+            let mut former = last.members.iter();
+            former.any(|former| brokers.iter().any(|it| is_same(it, former)))
+        };
+        Ok(if has(|it, former| it.place == former.place) {
+            Place::Same
+        } else if has(|it, former| it.node == former.node) {
+            Place::Moved
+        } else {
+            Place::Unknown
+        })
+    }
+
+    /// This broker, the connected ones, and the other members of their session.
+    fn brokers(&self, session: &WriterSession, peers: &[Option<WriterStatus>]) -> Vec<Writer> {
+        let connected = peers.iter().flatten().map(|it| &it.writer);
+        let mut all = Vec::from_iter(connected.chain([&self.sessions.own]).cloned());
+        if session.has(&self.sessions.own) {
+            all.extend_from_slice(&session.members);
+        }
+        all
     }
 
     /// Whether this cluster was promoted without the store, from a log of this store.
@@ -310,12 +362,15 @@ impl OwnedStore {
     }
 
     /// The keys or tokens of this broker and the connected ones.
-    pub(super) async fn tokens(&self) -> Vec<String> {
+    pub(super) async fn tokens(&self) -> Vec<StoreKey> {
         let mut all = match self.peers.get() {
             Some(peers) => peers.store_keys().await,
             None => Vec::new(),
         };
-        all.push(self.continuity.activation().token);
+        all.push(StoreKey {
+            name: self.continuity.activation().token,
+            is_restored: false,
+        });
         all
     }
 
@@ -340,19 +395,11 @@ impl OwnedStore {
             .iter()
             .find(|it| it.verdict == Verdict::Writer)
             .map(|it| it.revision);
-        let of_session = self.session_facts(&session, &stored, &peers, read_at);
-        let is_outside =
-            of_session.membership == Membership::Outside && presence == Presence::Quorum;
-        let succession = self
-            .succession(&session, written.filter(|_| is_outside))
-            .await?;
-        let is_original = !matches!(succession, Succession::Unknown);
+        let brokers = self.brokers(&session, &peers);
+        let place = self.place(&brokers, written).await?;
+        let places = Vec::from_iter(brokers.into_iter().map(|it| it.place));
+        let of_session = self.session_facts(&session, &stored, &peers, &places, read_at);
         let comparison = self.comparison(&session, &stored).await?;
-        // A clone that has stopped without storing anything has left no branch.
-        let counts = is_outside && of_session.may_run || comparison == Comparison::Diverged;
-        let twin = succession
-            .twin()
-            .filter(|it| counts && Some(&it.log) == log.as_ref());
         // Only the broker that has led an undo knows of it. The others would record a fork.
         let has_undone = log.is_some() && peers.iter().flatten().any(|it| it.has_undone);
         let request = request.or(has_undone.then_some(Request::InPlace));
@@ -363,12 +410,18 @@ impl OwnedStore {
             cluster: Cluster {
                 known_logs: self.known_logs(&stored.head.history, &session, &peers, &tokens),
                 verdict: ownership.as_ref().map(|it| it.verdict),
-                kinship: self.kinship(&stored, &session, &peers, request),
+                is_empty_start: view.is_unchecked && stored.predecessor != Predecessor::Absent,
+                is_held: self.is_read_only(),
                 restore: self.restored.as_ref().map(|_| stored.restore()),
-                is_original,
-                has_unrecorded_twin: twin.iter().any(|it| stored.lacks(it)),
-                defers: log.is_none() && self.defers(&peers, &tokens),
-                is_in_owners_place: self.is_in_owners_place(&stored, &peers),
+                peers: peer_data(&peers, &tokens),
+                has_owners_name: (stored.owner.as_ref())
+                    .map_or(stored.stranger.is_none(), |it| self.is_named(&it.cluster)),
+                is_new: self.ownership().is_some()
+                    && peers.iter().flatten().all(|it| it.ownership.is_some()),
+                is_smaller: self.cluster_size() < stored.owners_size(&session),
+                is_pod: std::env::var_os("KUBERNETES_SERVICE_HOST").is_some(),
+                place,
+                is_in_owners_place: stored.owner.iter().any(|it| places.contains(&it.place)),
                 presence,
                 has_all_responses: responses > view.connected.len(),
                 awaits_brokers: responses < self.cluster_size() as usize
@@ -388,7 +441,7 @@ impl OwnedStore {
             peers,
             tokens,
             ownership,
-            twin,
+            places,
         })
     }
 
@@ -415,6 +468,7 @@ impl OwnedStore {
         session: &WriterSession,
         stored: &Stored,
         peers: &[Option<WriterStatus>],
+        places: &[String],
         read_at: Instant,
     ) -> Session<String> {
         let (log, fork) = (self.key(), stored.fork(session));
@@ -426,6 +480,8 @@ impl OwnedStore {
         Session {
             log: Some(session.log.clone()).filter(|it| !it.is_empty()),
             membership,
+            exists: session.revision > 0,
+            is_elsewhere: !session.members.iter().any(|it| places.contains(&it.place)),
             may_run: self.sessions.may_run(session),
             liveness: self.sessions.liveness(session, read_at),
             is_probed: session.asked_by.is_some(),
@@ -460,7 +516,7 @@ impl OwnedStore {
         history: &History,
         session: &WriterSession,
         peers: &[Option<WriterStatus>],
-        tokens: &[String],
+        tokens: &[StoreKey],
     ) -> Vec<String> {
         let (mut logs, recorded) = (logs_of(history, tokens), self.view().timeline);
         let id = |log: &String| format!("{:016x}", timeline_name(0, log.as_bytes()).id);
@@ -476,21 +532,6 @@ impl OwnedStore {
         logs
     }
 
-    /// A broker with a key knows the cluster's log, and only a restored one knows the branch point.
-    fn defers(&self, peers: &[Option<WriterStatus>], tokens: &[String]) -> bool {
-        peers.iter().flatten().any(|it| !it.evidence.log.is_empty())
-            || self.restored.is_none() && tokens.iter().any(|it| it.ends_with(RESTORED))
-    }
-
-    fn is_in_owners_place(&self, stored: &Stored, peers: &[Option<WriterStatus>]) -> bool {
-        let mut all = peers
-            .iter()
-            .flatten()
-            .map(|it| &it.writer)
-            .chain([&self.sessions.own]);
-        all.any(|it| Some(&it.place) == stored.owner.as_ref().map(|owner| &owner.place))
-    }
-
     /// No broker can have run on the data of a new restore.
     fn awaits_brokers(&self, stored: &Stored) -> bool {
         let current = stored.head.history.current();
@@ -500,48 +541,5 @@ impl OwnedStore {
             .iter()
             .all(|own| Some(&own.incarnation) == theirs)
             && self.started.get_or_init(Instant::now).elapsed() < ALL_TIMEOUT
-    }
-
-    fn kinship(
-        &self,
-        stored: &Stored,
-        session: &WriterSession,
-        peers: &[Option<WriterStatus>],
-        request: Option<Request>,
-    ) -> Kinship {
-        let Some(owner) = &stored.owner else {
-            return stored
-                .stranger
-                .as_ref()
-                .map_or(Kinship::Heir, |_| Kinship::Unrelated);
-        };
-        let peers_have = |test: fn(&WriterStatus) -> bool| peers.iter().flatten().any(test);
-        // A cluster that has run without this store has data of its own.
-        let is_new = self.ownership().is_some() && !peers_have(|it| it.ownership.is_none());
-        // An owner without a session, such as a standby that is just being promoted, cannot answer.
-        let can_probe = session.revision > 0 && ["", &owner.key].contains(&&*session.log);
-        let has_lost_data = !is_pod() && self.is_in_owners_place(stored, peers)
-            || self.is_named(&owner.cluster) && is_new && can_probe;
-        let size = match stored.owners_size {
-            0 => session.members.len() as u32,
-            size => size,
-        };
-        let has_undone = self.key().is_some() && request == Some(Request::InPlace);
-        match &self.restored {
-            // The kept data may be older than this store, or than its encryption.
-            _ if has_undone
-                && self.is_named(&owner.cluster)
-                && self.is_in_owners_place(stored, peers) =>
-            {
-                Kinship::Heir
-            }
-            _ if self.key().is_some() || peers_have(|it| !it.evidence.log.is_empty()) => {
-                Kinship::Unrelated
-            }
-            Some(_) if self.is_named(&owner.cluster) => Kinship::Heir,
-            None if has_lost_data && size > self.cluster_size() => Kinship::Fragment,
-            None if has_lost_data => Kinship::Heir,
-            _ => Kinship::Unrelated,
-        }
     }
 }

@@ -32,7 +32,7 @@ impl Others {
 }
 
 impl Peers for Others {
-    fn store_keys(&self) -> BoxFuture<'_, Vec<String>> {
+    fn store_keys(&self) -> BoxFuture<'_, Vec<StoreKey>> {
         Box::pin(async { self.each(OwnedStore::key_or_token) })
     }
 

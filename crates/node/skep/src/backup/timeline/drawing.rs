@@ -215,6 +215,13 @@ fn origin(timeline: &TimelineOverview) -> String {
         Cause::Restore => "restore",
         Cause::Undo => "undo",
         Cause::TakeOver if timeline.rolled_back => "rollback or copy of the volumes",
+        Cause::TakeOver
+            if timeline
+                .parent
+                .is_some_and(|it| it + 1 == timeline.timeline) =>
+        {
+            "move to other hosts or directories"
+        }
         Cause::TakeOver => "take-over of the store",
         Cause::EmptyStart => "start without data",
         Cause::Promotion => "promotion of a standby",
