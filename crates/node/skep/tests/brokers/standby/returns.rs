@@ -180,6 +180,30 @@ fn standby_follows_a_cluster_whose_volumes_were_rolled_back() {
 }
 
 #[test]
+fn standby_follows_a_primary_that_has_moved() {
+    let mut a = primary(1, 2);
+    let b = standby_of(&a, 1, 2);
+    let brokers = a.start();
+    deploy(&a.places[0]);
+    let _standby = start_standby(&b);
+    let mut created = create(&a.places[0], 2);
+    await_caught_up(&b);
+    drop(brokers);
+    let elsewhere = a.places[0].data().with_extension("moved");
+    std::fs::rename(a.places[0].data(), &elsewhere).unwrap();
+    a.set("ZEEBE_BROKER_DATA_DIRECTORY", elsewhere.to_str().unwrap());
+
+    let _brokers = a.start();
+    created.keys.extend(create(&a.places[0], 3).keys);
+    await_standby(&b.places[0], |status| status["timeline"] == 2);
+    await_caught_up(&b);
+    let drawn = a.places[0].skep(&["backup", "timeline"]);
+    assert!(drawn.contains("directories, from timeline 1"), "{drawn}");
+    switch_to(&b);
+    assert_eq!(each_once(&created, &b.places[0]), 5);
+}
+
+#[test]
 fn restored_copy_replaces_a_running_primary_only_by_command() {
     let (a, mut b) = (primary(1, 1), primary(1, 1));
     b.set(STORE, a.places[0].variable(STORE));
