@@ -7,6 +7,7 @@ use crate::operations::Operation::{self, *};
 use crate::operations::Step;
 use crate::operations::copies::Origin;
 use crate::operations::damage::Object;
+use crate::operations::history::Threat;
 use crate::operations::scaling::{Change, Disturbance};
 use crate::operations::standby::RoleChange;
 use crate::operations::volumes::Volume::*;
@@ -221,6 +222,8 @@ const PLAIN: &[&[Operation]] = &[
             keeps_running: false,
         },
     ],
+    // The index of a partition that no backup has yet is rebuilt from the log archive.
+    &[resize(3, 1), History(Threat::StoreOutage)],
 ];
 
 /// The store fails when one of these operations changes its history.

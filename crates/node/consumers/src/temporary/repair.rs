@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use skep_config::BrokerConfig;
-use skep_exporter::Progress;
+use skep_exporter::{Lineage as _, Progress};
 use skep_index::Retention;
 use skep_index::given::{ArchivedIndex, NotGiven};
 use skep_protocol::{PartitionId, Position};
@@ -43,7 +43,9 @@ impl ArchivedIndex for Context {
             rules: Vec::new(),
         };
         // Without a backup of the index, nothing shows that the archive will ever reach the state.
-        let (target, bases) = (progress.position, Position(1)..=progress.position);
+        // But an added partition may be newer than every backup, and is archived from its start.
+        let first = Position(i64::from(!self.lineage.may_be_added()));
+        let (target, bases) = (progress.position, first..=progress.position);
         let mut rebuild =
             Rebuild::plan(self, target, bases, retention).map_err(NotGiven::Failed)?;
         let mut pause = Duration::ZERO;
