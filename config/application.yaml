@@ -273,6 +273,8 @@ zeebe:
       retention:
         # How long ended process instances can be found, such as 365d or 30min; none for no limit. Camunda's retention settings are read too.
         minimumAge: 30d
+        # How long audit entries are kept, such as 3650d, or none for no limit; minimumAge if not given, and never less. An entry also stays as long as its process instance.
+        auditAge:
         # Size of the index, such as 50GB, above which the oldest ended process instances are removed earlier. If not given, none is removed earlier.
         maximumSize:
         # Processes whose ended instances are kept for another time, such as order=7d,order:withoutIncident=1h,*:withoutIncident=1d.

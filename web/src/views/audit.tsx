@@ -29,6 +29,8 @@ interface Entry {
   decisionDefinitionId: string | null;
   batchOperationKey: string | null;
   batchOperationType: string | null;
+  action?: string | null;
+  abandonedTimeline?: number | null;
 }
 
 const PATH = "/audit-logs";
@@ -50,13 +52,15 @@ const criteria = [
   ...period("Recorded", "timestamp"),
 ];
 
-const operationOf = (entry: Entry) => enumLabel(`${entry.operationType}_${entry.entityType}`);
+const operationOf = (entry: Entry) =>
+  enumLabel(entry.action ?? `${entry.operationType}_${entry.entityType}`);
 const objectOf = (entry: Entry) =>
   [
     entry.processDefinitionId ?? entry.decisionDefinitionId,
     entry.entityType === "BATCH" && enumLabel(entry.batchOperationType ?? ""),
     entry.entityDescription,
     entry.relatedEntityKey,
+    entry.abandonedTimeline && `on abandoned timeline ${entry.abandonedTimeline}`,
   ]
     .filter(Boolean)
     .join(" · ") || entry.entityKey;

@@ -1,6 +1,7 @@
 //! Turns the credentials of a request into a principal, and a sign-in into a session.
 
 use std::fmt;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -27,6 +28,16 @@ pub struct Authenticator {
     kind: Kind,
     failures: Arc<Failures>,
     proxies: Vec<IpNet>,
+    on_failure: Box<dyn Fn(FailedSignIn) + Send + Sync>,
+}
+
+/// A wrong password or an invalid token.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct FailedSignIn {
+    /// The user, if one has that name. Any other name may be a password in the wrong field.
+    pub user: Option<String>,
+    /// The client's address. Of IPv6, it may be only the network.
+    pub address: IpAddr,
 }
 
 enum Kind {
@@ -90,7 +101,38 @@ impl Authenticator {
             kind,
             failures: Arc::new(Failures::new(Instant::now)),
             proxies: Vec::new(),
+            on_failure: Box::new(drop),
         }
+    }
+
+    /// Reports each failure to this function, which must not wait.
+    pub fn reporting(self, report: impl Fn(FailedSignIn) + Send + Sync + 'static) -> Authenticator {
+        let on_failure = Box::new(report);
+        Authenticator { on_failure, ..self }
+    }
+
+    /// Reports the result of a check if it is a failure.
+    fn report(
+        &self,
+        result: &Result<Verified, Denied>,
+        (attempt, secret): (&Attempt, &[u8]),
+        directory: Option<&Directory>,
+    ) {
+        if !matches!(
+            result,
+            Err(Denied::Unknown | Denied::Token | Denied::TooOften)
+        ) {
+            return;
+        }
+        let user = match (&self.kind, Credentials::decode(secret)) {
+            (Kind::Basic(users), Ok(given)) => Some(given.name().to_owned()).filter(|name| {
+                users.is_configured(name)
+                    || directory.is_some_and(|all| all.password_hash(name).is_some())
+            }),
+            _ => None,
+        };
+        let address = attempt.address;
+        (self.on_failure)(FailedSignIn { user, address });
     }
 
     /// Trusts these proxies to name their clients in `X-Forwarded-For`.
@@ -130,8 +172,9 @@ impl Authenticator {
     pub fn check_configured(&self, headers: &HeaderMap, peer: &Peer) -> Result<Verified, Denied> {
         match self.begin(self.secret(headers)?, (headers, peer), None)? {
             Checked::Done(verified) => Ok(verified),
-            Checked::Pending(_, _, attempt, _) | Checked::UnknownKey(_, attempt, _) => {
+            Checked::Pending(_, _, attempt, secret) | Checked::UnknownKey(_, attempt, secret) => {
                 self.failures.count(&attempt);
+                self.report(&Err(Denied::Unknown), (&attempt, secret), None);
                 Err(Denied::Unknown)
             }
         }
@@ -191,6 +234,7 @@ impl Authenticator {
             },
         };
         self.failures.record(&attempt, secret, peer, &result);
+        self.report(&result, (&attempt, secret), directory);
         result.map(Checked::Done)
     }
 
@@ -205,6 +249,7 @@ impl Authenticator {
             Checked::UnknownKey(provider, attempt, token) => {
                 let result = provider.with_current_keys(token, Provider::check).await;
                 self.failures.record(&attempt, token, peer, &result);
+                self.report(&result, (&attempt, token), None);
                 return result;
             }
             Checked::Pending(users, given, attempt, secret) => (users, given, attempt, secret),
@@ -214,6 +259,7 @@ impl Authenticator {
         let failures = Arc::clone(&self.failures);
         let result = users.verify(given, stored, (failures, attempt)).await;
         self.failures.record(&attempt, secret, peer, &result);
+        self.report(&result, (&attempt, secret), Some(directory));
         result
     }
 
@@ -311,6 +357,7 @@ impl Authenticator {
         let ended = flow.end(provider, cookie, given).await;
         if ended.is_err() {
             self.failures.count(&attempt);
+            self.report(&Err(Denied::Token), (&attempt, &[]), None);
         }
         ended
     }

@@ -35,7 +35,11 @@ mod verified;
 
 use thiserror::Error;
 
-pub use authenticator::{Authenticator, Login};
+use std::sync::Arc;
+
+use skep_protocol::{Actor, ActorKind};
+
+pub use authenticator::{Authenticator, FailedSignIn, Login};
 pub use basic::User;
 pub use browser::{AllowedHosts, is_cross_site};
 pub use claims::{ClaimMapping, NameClaims};
@@ -50,9 +54,25 @@ pub use peer::Peer;
 pub use session::SESSION_TIME;
 pub use verified::Verified;
 
-/// Marks a request with an operator's valid credentials, which take the place of a client's.
-#[derive(Debug, Clone, Copy)]
-pub struct Operator;
+/// Marks a request with an operator's valid credentials.
+#[derive(Debug, Clone)]
+pub struct Operator {
+    /// The operator.
+    pub name: String,
+    /// Whether the REST API accepts them in the place of a client's.
+    pub replaces_client: bool,
+}
+
+impl Operator {
+    /// The operator, as the audit log names it.
+    pub fn actor(&self) -> Arc<Actor> {
+        Arc::new(Actor {
+            kind: ActorKind::User,
+            id: self.name.clone(),
+            tool: None,
+        })
+    }
+}
 
 /// How people sign in with a browser.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

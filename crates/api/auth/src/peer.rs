@@ -42,7 +42,7 @@ struct Proved {
 /// A request's claim to be somebody.
 #[derive(Clone, Copy)]
 pub(crate) struct Attempt {
-    address: IpAddr,
+    pub address: IpAddr,
     pub digest: Hash,
     is_exempt: bool,
 }

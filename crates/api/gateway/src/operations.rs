@@ -15,6 +15,11 @@ pub trait Operations: Debug + Send + Sync + 'static {
     /// The admin service of one broker, or of any if it does not matter which.
     fn admin(&self, broker: Option<NodeId>) -> Arc<dyn Admin>;
 
+    /// The audit log for its operations.
+    fn auditor(&self) -> Option<&dyn skep_admin::audit::Auditor> {
+        None
+    }
+
     /// The id of the last completed purge, if one is known.
     fn last_purge(&self) -> BoxFuture<'_, Option<u64>> {
         Box::pin(async { None })

@@ -35,6 +35,8 @@ struct Wanted {
     undo: Option<String>,
     /// Whether users and rights go back too.
     restore_identity: bool,
+    /// Whether erased data comes back.
+    restore_erased: bool,
     dry_run: bool,
 }
 
@@ -50,9 +52,13 @@ pub async fn start(
     };
     let wanted = wanted.and_then(|wanted| {
         let dry_run = crate::query::is_dry_run(query.as_deref())? || wanted.dry_run;
-        Ok((target(&wanted)?, wanted.restore_identity, dry_run))
+        Ok((
+            target(&wanted)?,
+            (wanted.restore_identity, wanted.restore_erased),
+            dry_run,
+        ))
     });
-    let (target, restore_identity, dry_run) = match wanted {
+    let (target, (restore_identity, restore_erased), dry_run) = match wanted {
         Ok(wanted) => wanted,
         Err(error) => return failed(&error),
     };
@@ -61,6 +67,7 @@ pub async fn start(
             .call(CheckRestore {
                 target,
                 restore_identity,
+                restore_erased,
             })
             .await);
     }
@@ -68,6 +75,7 @@ pub async fn start(
         .call(StartRestore {
             target,
             restore_identity,
+            restore_erased,
         })
         .await
     {

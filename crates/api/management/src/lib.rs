@@ -10,6 +10,7 @@
 //! **Absent on purpose**: the logic of any operation.
 
 mod admission;
+mod audit;
 mod backups;
 mod changes;
 mod clock;
@@ -39,7 +40,7 @@ pub use endpoints::{Endpoint, Exposure};
 pub use link::{Answered, Asked, Link};
 pub use loggers::{Level, LoggerLevels, Loggers, NotSet};
 pub use node::{Health, Node};
-pub use permissions::{Callers, Coverage, Policy, Required};
+pub use permissions::{Callers, Checked, Coverage, Policy, Required};
 pub use remote::remote_admin;
 pub use routes::guard::{Protection, RestPort};
 pub use routes::{Api, serve};

@@ -9,8 +9,11 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
 use futures::future::BoxFuture;
+use skep_auth::Operator;
+use skep_protocol::Actor;
 use skep_protocol::access::{Permission, ResourceType};
 
+use crate::audit::ACTOR;
 use crate::routes::guard::refuse;
 use crate::scaling::is_forced;
 
@@ -73,14 +76,13 @@ pub struct Required {
     pub from: SocketAddr,
 }
 
+/// The sender of an admitted request, if it is known; or an HTTP status with its reason.
+pub type Checked = Result<Option<Arc<Actor>>, (u16, String)>;
+
 /// The callers that the node's gateway admits.
 pub trait Callers: Send + Sync + 'static {
-    /// Checks credentials and permission. An error is an HTTP status with its reason.
-    fn check<'a>(
-        &'a self,
-        headers: &'a HeaderMap,
-        required: Required,
-    ) -> BoxFuture<'a, Result<(), (u16, String)>>;
+    /// Checks credentials and permission.
+    fn check<'a>(&'a self, headers: &'a HeaderMap, required: Required) -> BoxFuture<'a, Checked>;
 }
 
 /// The requests that need the credentials of a client, and with authorizations its permission.
@@ -113,7 +115,7 @@ pub(crate) struct Anonymous {
 
 const NO_GATEWAY: &str = "This request needs credentials, which a broker without a gateway cannot check. Send it to a standalone gateway, or set management.server.authentication.mode to BASIC, or to NONE for an open port";
 
-async fn check(callers: &LateCallers, head: &Parts) -> Result<(), (u16, String)> {
+async fn check(callers: &LateCallers, head: &Parts) -> Checked {
     let mut required = head.extensions.get::<Required>().copied();
     if let Some(anonymous) = head.extensions.get::<Anonymous>() {
         let policy = &anonymous.policy;
@@ -128,7 +130,7 @@ async fn check(callers: &LateCallers, head: &Parts) -> Result<(), (u16, String)>
         }
     }
     match (required, callers.get()) {
-        (None, _) => Ok(()),
+        (None, _) => Ok(head.extensions.get().map(Operator::actor)),
         (Some(required), Some(callers)) => callers.check(&head.headers, required).await,
         (Some(_), None) => Err((503, "The node is starting".to_owned())),
     }
@@ -144,8 +146,13 @@ pub(crate) async fn enforce(
     next: Next,
 ) -> Response {
     let (head, body) = request.into_parts();
-    let Err((status, mut text)) = check(&callers, &head).await else {
-        return next.run(Request::from_parts(head, body)).await;
+    let (status, mut text) = match check(&callers, &head).await {
+        Ok(actor) => {
+            return ACTOR
+                .scope(actor, next.run(Request::from_parts(head, body)))
+                .await;
+        }
+        Err(refusal) => refusal,
     };
     let status = StatusCode::from_u16(status).unwrap_or(StatusCode::FORBIDDEN);
     if status == StatusCode::SERVICE_UNAVAILABLE {

@@ -12,10 +12,12 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router};
 use skep_admin::Admin;
+use skep_admin::audit::Auditor;
 use skep_tls::Listener;
 use tower::ServiceExt;
 
 use crate::admission::{Admission, BODY_BYTES_MAX, LimitedAdmin, least_http_timeout, within};
+use crate::audit::{LateAuditor, audited};
 use crate::endpoints::{Endpoint, Exposure, ROUTES};
 use crate::health::{self, HealthNow, MetricsNow};
 use crate::link::{Answered, Asked, Link};
@@ -31,6 +33,7 @@ pub struct Api {
     /// Further paths that are served at the same ports.
     beside: Arc<OnceLock<Router>>,
     callers: LateCallers,
+    auditor: LateAuditor,
     admin: Arc<dyn Admin>,
     exposure: Exposure,
 }
@@ -44,9 +47,12 @@ impl Api {
         exposure: &Exposure,
         timeout: Duration,
     ) -> Api {
-        let mut routes = Router::new();
+        let (mut routes, auditor) = (Router::new(), LateAuditor::default());
         for route in ROUTES.iter().filter(|route| route.is_exposed(exposure)) {
-            routes = routes.route(route.path, route.handlers(Arc::clone(&admin)));
+            routes = routes.route(
+                route.path,
+                route.handlers(audited(Arc::clone(&admin), &auditor)),
+            );
         }
         let router = of_process(exposure, node, loggers).merge(limited(routes));
         let admin = LimitedAdmin {
@@ -54,7 +60,7 @@ impl Api {
             admission: Admission::default(),
             timeout,
         };
-        Api::new(bounded(router, timeout), Arc::new(admin), exposure)
+        Api::new(bounded(router, timeout), Arc::new(admin), exposure, auditor)
     }
 
     /// Creates the API of a standalone gateway, which uses the admin service of any broker.
@@ -66,20 +72,31 @@ impl Api {
         timeout: Duration,
     ) -> Api {
         let exposed = ROUTES.iter().filter(|route| route.is_exposed(exposure));
-        let mut routes = Router::new();
+        let (mut routes, auditor) = (Router::new(), LateAuditor::default());
         for route in exposed.filter(|route| route.is_forwarded) {
             let admin = Arc::new(Remote {
                 link: Arc::clone(&link),
                 endpoint: route.required_of_broker(),
             });
-            routes = routes.route(route.path, route.handlers(admin));
+            routes = routes.route(route.path, route.handlers(audited(admin, &auditor)));
         }
         let router = of_process(exposure, node, loggers).merge(limited(routes));
-        Api::new(bounded(router, timeout), remote_admin(link), exposure)
+        Api::new(
+            bounded(router, timeout),
+            remote_admin(link),
+            exposure,
+            auditor,
+        )
     }
 
-    fn new(router: Router, admin: Arc<dyn Admin>, exposure: &Exposure) -> Api {
+    fn new(
+        router: Router,
+        admin: Arc<dyn Admin>,
+        exposure: &Exposure,
+        auditor: LateAuditor,
+    ) -> Api {
         Api {
+            auditor,
             router,
             beside: Arc::default(),
             callers: Arc::default(),
@@ -104,6 +121,11 @@ impl Api {
     /// Checks permissions with these callers from now on. Only the first call has an effect.
     pub fn admit(&self, callers: Box<dyn Callers>) {
         let _ = self.callers.set(callers);
+    }
+
+    /// Records the operations of operators from now on. Only the first call has an effect.
+    pub fn audit(&self, auditor: Arc<dyn Auditor>) {
+        let _ = self.auditor.set(auditor);
     }
 
     /// Leaves the node's problems out of health responses.

@@ -39,6 +39,7 @@ pub struct PromoteBody {
     force: bool,
     without_store: bool,
     restore_identity: bool,
+    restore_erased: bool,
 }
 
 impl Change for PromoteBody {
@@ -62,6 +63,7 @@ impl Change for PromoteBody {
             force: self.force,
             without_store: self.without_store,
             restore_identity: self.restore_identity,
+            restore_erased: self.restore_erased,
         })
     }
 }
@@ -179,6 +181,7 @@ mod tests {
             force: true,
             without_store: true,
             restore_identity: false,
+            restore_erased: false,
         };
         assert_eq!(
             parse::<PromoteBody>(Some("dryRun=true"), body),

@@ -1,7 +1,8 @@
 //! Calls of the admin service, and its errors as problem documents.
 
 use axum::http::StatusCode;
-use skep_admin::{Operation, RequestError};
+use skep_admin::{Operation, RequestError, audit};
+use skep_auth::Operator;
 use skep_protocol::NodeId;
 
 use super::asked::Asked;
@@ -21,11 +22,14 @@ pub async fn call_on<O: Operation>(
     let Some(operations) = &asked.gateway.config.operations else {
         return Err(Problem::forbidden("This gateway has no way to backups"));
     };
-    operations
-        .admin(broker)
-        .call(operation)
-        .await
-        .map_err(problem)
+    let admin = operations.admin(broker);
+    let Some(auditor) = operations.auditor() else {
+        return admin.call(operation).await.map_err(problem);
+    };
+    let operator = || asked.operator.as_ref().map(Operator::actor);
+    let sender = (auditor, asked.caller.actor().or_else(operator));
+    let response = audit::execute(&*admin, operation.into(), sender).await;
+    response.and_then(O::unpack).map_err(problem)
 }
 
 fn problem(error: RequestError) -> Problem {

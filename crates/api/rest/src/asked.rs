@@ -36,6 +36,8 @@ const JSON: &str = "application/json";
 pub struct Asked {
     pub gateway: Arc<Gateway>,
     pub caller: Caller,
+    /// The operator who has sent it, if one has.
+    pub operator: Option<skep_auth::Operator>,
     /// Its connection.
     pub client: Option<Client>,
     /// What runs and has run.

@@ -32,18 +32,16 @@ fn audited(operation: &str, entity: &str, time_ms: u64) -> Condition {
         .and(Condition::is("operationType", operation))
         .and(Condition::is("entityType", entity))
         .and(Condition::is("result", "SUCCESS"))
-}
-
-fn erasures(time_ms: u64) -> Condition {
-    audited("DELETE", "PROCESS_INSTANCE", time_ms)
+        .and(Condition::is("category", "DEPLOYED_RESOURCES"))
 }
 
 #[rustfmt::skip]
-fn columns(time_ms: u64) -> [Column; 7] {
+fn columns(time_ms: u64) -> [Column; 6] {
     let after = |field| after(field, time_ms);
     let completed = |field| after(field).and(Condition::is("state", "COMPLETED"));
     let ended = after("endDate").and(!after("startDate"));
-    let deployments = audited("CREATE", "RESOURCE", time_ms);
+    let is_abandoned = Condition::Field("abandonedTimeline".to_owned(), Test::Exists);
+    let deployments = audited("CREATE", "RESOURCE", time_ms).and(!is_abandoned);
     [
         (Entity::ProcessInstance, after("startDate"), BY_PROCESS, |it| &mut it.started_instances),
         (Entity::ProcessInstance, ended, BY_PROCESS, |it| &mut it.ended_instances),
@@ -51,7 +49,6 @@ fn columns(time_ms: u64) -> [Column; 7] {
         (Entity::UserTask, completed("completionDate"), BY_PROCESS, |it| &mut it.completed_user_tasks),
         (Entity::Message, after("publicationDate"), BY_TENANT, |it| &mut it.messages),
         (Entity::AuditLog, deployments, BY_TENANT, |it| &mut it.deployments),
-        (Entity::AuditLog, erasures(time_ms), BY_PROCESS, |it| &mut it.erasures),
     ]
 }
 
@@ -78,12 +75,10 @@ pub async fn count(indexes: &Indexes, time_ms: u64) -> Result<Dropped, Problem> 
             *column(row) += group.count;
         }
     }
-    let erased = indexes
-        .some(Entity::AuditLog, erasures(time_ms), LISTED_MAX)
-        .await?;
+    let erasures = audited("DELETE", "PROCESS_INSTANCE", time_ms);
+    let erased = indexes.some(Entity::AuditLog, erasures, LISTED_MAX).await?;
     let keys = erased.iter().filter_map(|row| row.key("entityKey"));
-    let is_cut = rows.len() > LISTED_MAX
-        || rows.values().map(|it| it.erasures).sum::<u64>() > erased.len() as u64;
+    let is_cut = rows.len() > LISTED_MAX || erased.len() == LISTED_MAX;
     Ok(Dropped {
         work: rows.into_values().take(LISTED_MAX).collect(),
         erased_instance_keys: keys.map(InstanceKey).collect(),

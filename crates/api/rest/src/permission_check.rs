@@ -6,6 +6,7 @@ use http::HeaderMap;
 use skep_gateway::access::{Admission, Rule};
 use skep_gateway::config::GatewayConfig;
 use skep_gateway::incoming::Client;
+use skep_protocol::Actor;
 use skep_protocol::access::{IdSet, Permission, ResourceType};
 
 use crate::problem::Problem;
@@ -27,10 +28,14 @@ impl PermissionCheck {
         client: Client,
         (on, permission): (ResourceType, Permission),
         is_diagnostic: bool,
-    ) -> Result<(), (u16, String)> {
+    ) -> Result<Option<Arc<Actor>>, (u16, String)> {
         let check = async |rule| {
             let caller = self.0.admit(headers, &client.0, rule).await;
-            let checked = caller.and_then(|caller| caller.require(on, permission, IdSet::WILDCARD));
+            let checked = caller.and_then(|caller| {
+                caller
+                    .require(on, permission, IdSet::WILDCARD)
+                    .map(|()| caller.actor())
+            });
             checked.map_err(|failure| {
                 let (status, _, detail) = Problem::from(failure).parts();
                 (status, detail)

@@ -128,6 +128,7 @@ impl Shape for SelectionBody {
             ("at", text),
             ("timeline", &u32::schema(schemas)),
             ("again", &bool::schema(schemas)),
+            ("restoreErased", &bool::schema(schemas)),
             ("allowDuplicates", &bool::schema(schemas)),
             ("withInputs", &bool::schema(schemas)),
             ("limit", &u32::schema(schemas)),

@@ -199,13 +199,12 @@ async fn serve(
     let uri = head.uri.clone();
     let (console, mut visit) = (served.console.clone(), Visit::default());
     let route = place.and_then(|place| table().get(place));
-    let config = &served.gateway.config;
+    let (config, rule) = (&served.gateway.config, rule_of(route));
     let answered = async {
-        let rule = route.map_or(Rule::Diagnostic, |route| route.rule);
         if let Some(gate) = config.gate(|| rule) {
             gate.await?;
         }
-        let caller = if head.extensions.get::<Operator>().is_some() || rule == Rule::Open {
+        let caller = if is_of_operator(&head) || rule == Rule::Open {
             Caller::UNCHECKED
         } else {
             if let Some(console) = &console {
@@ -236,6 +235,7 @@ async fn serve(
         let asked = Asked {
             gateway: Arc::clone(&served.gateway),
             caller: caller.through(head.extensions.remove()),
+            operator: head.extensions.remove(),
             client: head.extensions.remove(),
             queries: Arc::clone(&served.queries),
             live: Arc::clone(&served.live),
@@ -306,4 +306,13 @@ pub fn refused(denied: Denied, authenticator: &Authenticator) -> Problem {
         }
         _ => problem,
     }
+}
+
+fn rule_of(route: Option<&Route>) -> Rule {
+    route.map_or(Rule::Diagnostic, |route| route.rule)
+}
+
+fn is_of_operator(head: &Parts) -> bool {
+    let operator = head.extensions.get::<Operator>();
+    operator.is_some_and(|it| it.replaces_client)
 }

@@ -26,7 +26,8 @@ use crate::hold::{LOCK_TIMEOUT, lock_within};
 use crate::marker::Role;
 use crate::sections::{Reset, Sections, Step, Volume};
 use crate::{
-    BROKER_LOCK, DataDirState, Hold, IdentityFile, KeptIdentity, barrier, inspect_data_dir,
+    BROKER_LOCK, DataDirState, Hold, IdentityFile, KeptFacts, KeptIdentity, barrier,
+    inspect_data_dir,
 };
 
 /// The generation that an in-place restore prepares.
@@ -42,7 +43,13 @@ pub(crate) const DISCARDED: &str = "discarded-generation";
 
 pub(crate) const PARTITIONS: &str = "partitions";
 /// The entries of a generation.
-pub(crate) const CONTENT: [&str; 4] = ["log", "log.synced", PARTITIONS, KeptIdentity::NAME];
+pub(crate) const CONTENT: [&str; 5] = [
+    "log",
+    "log.synced",
+    PARTITIONS,
+    KeptIdentity::NAME,
+    KeptFacts::NAME,
+];
 /// The prefixes of its entries in the index directory.
 const INDEXES: [&str; 2] = ["partition-", "standby-"];
 

@@ -6,6 +6,7 @@ mod control;
 mod decisions;
 mod directory;
 mod error;
+mod facts;
 mod fence;
 mod files;
 mod generation;
@@ -30,6 +31,7 @@ pub use control::{
 pub use decisions::{AtStart, Census, Promise};
 pub use directory::{DataDir, export_position, given_index, partition_directory};
 pub use error::{OpenError, OwnerError};
+pub use facts::KeptFacts;
 pub use fence::FenceRecord;
 pub use files::bytes_below;
 pub use generation::Places;

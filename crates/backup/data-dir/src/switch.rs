@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use skep_backup::RestoreError;
 
 use crate::control;
+use crate::facts::KeptFacts;
 use crate::files::{bytes_below, create_synced, move_synced, names, remove_synced};
 use crate::generation::{DISCARDED, KEPT, NEXT, Places, Replacement};
 use crate::identity::{IdentityFile, KeptIdentity};
@@ -58,14 +59,14 @@ pub struct Kept {
 }
 
 impl Places {
-    /// Adds the identity to what the next switch puts into place, which may be an undo.
+    /// Adds the identity or the facts to what the next switch puts into place, which may be an undo.
     ///
     /// # Errors
     /// If the disk fails.
-    pub fn keep_identity(&self, identity: &KeptIdentity) -> Result<(), RestoreError> {
+    pub fn keep(&self, file: &impl IdentityFile) -> Result<(), RestoreError> {
         let next = self.next();
         create_synced(&next)?;
-        identity.write(&next)
+        file.write(&next)
     }
 
     /// Where a restore puts what the switch moves into place.
@@ -134,14 +135,11 @@ impl Places {
         switch.stage = Stage::Placed;
         sections.switch = switch.takes_store.then_some(switch);
         let mut install = self.moves(&source, Path::new(""))?;
-        let identity = KeptIdentity::NAME;
+        // They replace those that a kept generation has from an earlier restore.
+        let kept = [KeptIdentity::NAME, KeptFacts::NAME];
+        install
+            .extend(kept.map(|it| Step::Move(Volume::Data, Path::new(NEXT).join(it), it.into())));
         install.extend([
-            // It replaces the one that a kept generation has from an earlier restore.
-            Step::Move(
-                Volume::Data,
-                Path::new(NEXT).join(identity),
-                identity.into(),
-            ),
             Step::Remove(Volume::Index, source.clone()),
             Step::Remove(Volume::Data, source),
             Step::Remove(Volume::Data, NEXT.into()),

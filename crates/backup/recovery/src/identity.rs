@@ -26,6 +26,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
+use crate::facts::{FactSets, Partitions, Restoration, Unmerged};
 use crate::in_place::places;
 
 /// For reading the identity. It outlasts an election, and twice that is within the timeout of an order.
@@ -61,9 +62,11 @@ pub trait Identity: Send + Sync {
     fn appoint<'a>(&'a self, request: &'a AdminRequest) -> BoxFuture<'a, Result<(), String>>;
 }
 
-/// A broker's part in the recovery of identity.
+/// A broker's part in carrying identity and the other [facts](crate::facts) over a restore.
 pub struct Keeper {
     identity: Box<dyn Identity>,
+    /// `None` on a standby.
+    partitions: Option<Box<dyn Partitions>>,
     places: Places,
     /// Whether the broker is known to serve clients without credentials.
     is_open: bool,
@@ -76,6 +79,7 @@ impl Keeper {
     pub fn open(
         config: &BrokerConfig,
         identity: Box<dyn Identity>,
+        partitions: Option<Box<dyn Partitions>>,
     ) -> Result<Keeper, RestoreError> {
         let kept = KeptIdentity::read(&config.data.directory)?.map(|kept| {
             let snapshot = BASE64_STANDARD.decode(kept.snapshot);
@@ -85,6 +89,7 @@ impl Keeper {
         let gateway = config.gateway.as_ref();
         Ok(Keeper {
             identity,
+            partitions,
             places: places(config),
             is_open: gateway.is_some_and(|gateway| gateway.authentication.is_none()),
             kept: kept.transpose().map_err(damaged)?,
@@ -164,8 +169,24 @@ impl Keeper {
         )))
     }
 
-    /// Saves the identity beside the data that a restore has prepared.
-    pub(crate) async fn save(&self, restore_id: String) -> Reply<()> {
+    /// Saves the current facts beside the data that a restore has prepared, with those that it has
+    /// found in the store.
+    pub(crate) async fn save(&self, restoration: Restoration, keeps_identity: bool) -> Reply<()> {
+        if keeps_identity {
+            self.save_identity(restoration.id.clone()).await?;
+        }
+        let mut facts = match &self.partitions {
+            Some(partitions) => partitions.facts().await,
+            None => FactSets::new(),
+        };
+        let saved = self.on_disk(move |places| {
+            Unmerged::read(&places.next())?.add_to(&mut facts);
+            places.keep(&restoration.keep(facts))
+        });
+        saved.await.map_err(RequestError::Failed)
+    }
+
+    async fn save_identity(&self, restore_id: String) -> Reply<()> {
         let (Some(snapshot), is_copy) = self.snapshot().await? else {
             return Ok(());
         };
@@ -177,9 +198,7 @@ impl Keeper {
             restore_id,
             snapshot,
         };
-        let saved = self
-            .on_disk(move |places| places.keep_identity(&kept))
-            .await;
+        let saved = self.on_disk(move |places| places.keep(&kept)).await;
         saved.map_err(RequestError::Failed)
     }
 

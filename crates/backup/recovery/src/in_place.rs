@@ -23,7 +23,8 @@ mod startup;
 
 pub use directory::{DataDirectory, places};
 pub use host::{Clock, Disk, Host, Peers, SystemClock};
-pub use node::InPlace;
+pub use node::{InPlace, Options};
 pub use part::Participation;
+pub(crate) use part::hex;
 pub use read::Read;
 pub use startup::{ALL_TIMEOUT, await_verdict, settle};

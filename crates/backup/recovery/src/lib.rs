@@ -4,6 +4,7 @@ pub mod branches;
 pub mod checks;
 pub mod diverged;
 pub mod drill;
+pub mod facts;
 pub mod identity;
 pub mod in_place;
 pub mod instances;

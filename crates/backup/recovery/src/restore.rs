@@ -2,6 +2,7 @@
 
 pub(crate) mod added;
 mod exporters;
+mod facts;
 pub(crate) mod grown;
 mod identity;
 mod index;
@@ -36,6 +37,7 @@ use skep_system::clock::now_ms;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
+pub use self::facts::Erased;
 pub use self::layout::{LayoutSource, describe as describe_layout};
 use crate::branches::shared_until_ms;
 use crate::identity::stored::Newest;
@@ -62,6 +64,8 @@ pub struct RestoreRequest {
     pub defers_history: bool,
     /// Replaces the users and rights of the restore point by the newest ones in the store.
     pub keeps_identity: bool,
+    /// What becomes of data that was erased after the restore point.
+    pub erased: Erased,
     /// How long an outage of the store may interrupt the download.
     pub patience: Duration,
 }
@@ -271,6 +275,8 @@ pub async fn restore(
         let missing = filling.fill(config, request.defers_history).await?;
         let marker = marker(&found, nonce);
         found.identity.save(target.staging(), &marker)?;
+        let choice = (request.erased, request.patience);
+        Box::pin(facts::keep(store, (&marker, target.staging()), choice)).await?;
         Ok((missing, marker))
     };
     match filled.await {

@@ -15,6 +15,7 @@ mod advance;
 mod commit;
 mod data;
 mod errors;
+mod facts;
 pub mod follow;
 mod generation;
 mod growth;

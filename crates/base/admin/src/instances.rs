@@ -53,6 +53,9 @@ pub struct Selection {
     pub timeline: Option<u32>,
     /// Whether to restore instances that were restored before.
     pub again: bool,
+    /// Whether to restore instances whose history was deleted.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub restore_erased: bool,
     /// Whether to restore instances whose cause occurs again on the current timeline.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub allow_duplicates: bool,

@@ -10,6 +10,7 @@
 //!
 //! **Absent on purpose**: HTTP, the logic of any operation, and dependencies on other Skep crates.
 
+pub mod audit;
 mod backup_id;
 mod backups;
 mod brokers;

@@ -18,9 +18,7 @@ pub trait Admin: Send + Sync + 'static {
 impl dyn Admin {
     /// Executes an operation.
     pub async fn call<O: Operation>(&self, operation: O) -> Reply<O::Output> {
-        O::output(self.execute(operation.into()).await?).ok_or_else(|| {
-            RequestError::Failed("The broker's response does not match the request".to_owned())
-        })
+        O::unpack(self.execute(operation.into()).await?)
     }
 }
 
@@ -31,6 +29,13 @@ pub trait Operation: Into<Request> {
 
     /// Unpacks the response; `None` if it belongs to another operation.
     fn output(response: Response) -> Option<Self::Output>;
+
+    /// The same with an error for another operation.
+    fn unpack(response: Response) -> Reply<Self::Output> {
+        Self::output(response).ok_or_else(|| {
+            RequestError::Failed("The broker's response does not match the request".to_owned())
+        })
+    }
 }
 
 /// What an operation does to the cluster.
@@ -147,12 +152,18 @@ operations! {
     Read check_restore(CheckRestore {
         target: restores::RestoreTarget,
         restore_identity: bool,
+        /// Whether data that was erased after the restore point comes back.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        restore_erased: bool,
     }) -> restores::RestoreCheck;
     /// Starts an in-place restore and returns its id.
     Write start_restore(StartRestore {
         target: restores::RestoreTarget,
         /// Whether users and rights go back too, instead of being kept.
         restore_identity: bool,
+        /// Whether data that was erased after the restore point comes back.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        restore_erased: bool,
     }) -> String;
     /// Gets the running in-place restore, or the last failed one.
     Read get_restore(GetRestore {}) -> restores::RestoreProgress;
@@ -178,6 +189,9 @@ operations! {
         without_store: bool,
         /// Whether users and rights are those of the restore point, instead of the newest.
         restore_identity: bool,
+        /// Whether data that was erased after the restore point comes back.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        restore_erased: bool,
     }) -> standby::ChangeReport;
     /// Exchanges the roles of this standby and its primary, without losing work.
     Write switchover(Switchover {

@@ -29,6 +29,9 @@ pub enum Order {
         selection: Selection,
         /// The broker that leads.
         led_by: u32,
+        /// Whether to keep the newest identity in the store, because the cluster is empty.
+        #[serde(default)]
+        stored_identity: bool,
     },
     /// Promise to switch as soon as the deciding broker says so, or has done so itself.
     Promise {
@@ -39,8 +42,14 @@ pub enum Order {
         #[serde(default)]
         undone: Option<String>,
     },
-    /// Save the current identity for the restored data. It no longer changes once all have promised.
-    KeepIdentity { id: String },
+    /// Save the facts that survive the restore. They no longer change once all have promised.
+    Keep {
+        id: String,
+        /// The restore, for the audit log.
+        description: String,
+        keeps_identity: bool,
+        restores_erased: bool,
+    },
     /// Switch: it is decided.
     Switch { id: String },
     /// Forget it: it was not decided.
@@ -139,6 +148,7 @@ mod tests {
                         timeline: None,
                     },
                     led_by: 2,
+                    stored_identity: false,
                 },
             ),
             (

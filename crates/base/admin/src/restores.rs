@@ -66,7 +66,7 @@ pub struct RestoreCheck {
 pub struct Dropped {
     /// By tenant and process.
     pub work: Vec<DroppedWork>,
-    /// Process instances whose history has been deleted since, and which may return.
+    /// Process instances whose history has been deleted since, if the restore is to bring them back.
     pub erased_instance_keys: Vec<InstanceKey>,
     /// Whether there is more, because a list was cut or history is still being restored.
     pub is_incomplete: bool,
@@ -144,8 +144,6 @@ pub struct DroppedWork {
     pub messages: u64,
     /// Deployments.
     pub deployments: u64,
-    /// Instances whose history has been deleted.
-    pub erasures: u64,
 }
 
 /// The target of a restore, as the coordinator has resolved it.

@@ -12,6 +12,7 @@ use crate::source::Setting;
 use crate::{ConfigError, Source, units};
 
 const MINIMUM_AGE: &str = "zeebe.broker.index.retention.minimumAge";
+const AUDIT_AGE: &str = "zeebe.broker.index.retention.auditAge";
 
 /// The age of history that is never deleted.
 const FOR_EVER: Duration = Duration::from_secs(1_000 * 365 * 86_400);
@@ -30,14 +31,7 @@ enum Statement {
 
 /// The age at which ended process instances are removed.
 pub(crate) fn history_age(source: &Source) -> Result<Duration, ConfigError> {
-    let own = match source
-        .text(MINIMUM_AGE)?
-        .trim()
-        .eq_ignore_ascii_case("none")
-    {
-        true => FOR_EVER,
-        false => source.period(MINIMUM_AGE)?,
-    };
+    let own = age_or_none(source, MINIMUM_AGE)?;
     let mut settings = source.settings();
     settings.retain(|setting| decides_deletion(source, setting));
     if settings.is_empty() {
@@ -66,6 +60,27 @@ pub(crate) fn history_age(source: &Source) -> Result<Duration, ConfigError> {
         names.join(", "),
         with_variable(MINIMUM_AGE)
     )))
+}
+
+/// The age at which audit entries are removed, given that of process instances.
+pub(crate) fn audit_age(source: &Source, history_age: Duration) -> Result<Duration, ConfigError> {
+    if source.optional_text(AUDIT_AGE)?.is_none() {
+        return Ok(history_age);
+    }
+    match age_or_none(source, AUDIT_AGE)? {
+        age if age >= history_age => Ok(age),
+        _ => Err(ConfigError::Incomplete(format!(
+            "audit entries are kept at least as long as process instances. Raise or remove {}, or lower {MINIMUM_AGE}",
+            with_variable(AUDIT_AGE)
+        ))),
+    }
+}
+
+fn age_or_none(source: &Source, key: &str) -> Result<Duration, ConfigError> {
+    match source.text(key)?.trim().eq_ignore_ascii_case("none") {
+        true => Ok(FOR_EVER),
+        false => source.period(key),
+    }
 }
 
 fn decides_deletion(source: &Source, setting: &Setting) -> bool {

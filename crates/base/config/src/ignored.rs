@@ -8,7 +8,7 @@ use crate::patterns::{is_read_by_pattern, spring};
 use crate::properties::PROPERTIES;
 
 /// Variables that other parts of the program read.
-const READ_ELSEWHERE: [&str; 12] = [
+const READ_ELSEWHERE: [&str; 13] = [
     "SPRING_PROFILES_ACTIVE",
     "SPRING_PROFILES_INCLUDE",
     "ZEEBE_LOG_APPENDER",
@@ -19,6 +19,7 @@ const READ_ELSEWHERE: [&str; 12] = [
     "ZEEBE_RESTORE_TIMELINE",
     "ZEEBE_RESTORE_CONFIGURED_LAYOUT",
     "ZEEBE_RESTORE_DEFER_HISTORY",
+    "ZEEBE_RESTORE_ERASED",
     "ZEEBE_RESTORE_IDENTITY",
     "ZEEBE_RESTORE_TO_TIMESTAMP",
 ];

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::history_age::history_age;
+use crate::history_age::{audit_age, history_age};
 use crate::{ConfigError, Source, units};
 
 /// Settings of the index.
@@ -13,6 +13,8 @@ pub struct IndexConfig {
     pub directory: PathBuf,
     /// Age at which ended process instances are removed.
     pub age: Duration,
+    /// Age at which audit entries are removed. It is at least `age`.
+    pub audit_age: Duration,
     /// Bytes above which the oldest ended process instances are removed; `None` for no limit.
     pub bytes: Option<u64>,
     /// Earlier ages for some process instances.
@@ -51,9 +53,11 @@ impl IndexConfig {
             return Ok(None);
         }
         let directory = source.optional_text(&key("directory"))?;
+        let age = history_age(source)?;
         Ok(Some(IndexConfig {
             directory: directory.map_or_else(|| data.join("index"), PathBuf::from),
-            age: history_age(source)?,
+            age,
+            audit_age: audit_age(source, age)?,
             bytes: maximum_size(source, &key("retention.maximumSize"))?,
             rules: rules(source, &key("retention.rules"))?,
             hidden_variables: elements(source, &key("hiddenVariables"))?,

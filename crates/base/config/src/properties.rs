@@ -379,6 +379,11 @@ const AFTER_BACKUPS: &[Property] = &[
         "How long ended process instances can be found, such as 365d or 30min; none for no limit. Camunda's retention settings are read too.",
     ),
     key(
+        "zeebe.broker.index.retention.auditAge",
+        "",
+        "How long audit entries are kept, such as 3650d, or none for no limit; minimumAge if not given, and never less. An entry also stays as long as its process instance.",
+    ),
+    key(
         "zeebe.broker.index.retention.maximumSize",
         "",
         "Size of the index, such as 50GB, above which the oldest ended process instances are removed earlier. If not given, none is removed earlier.",

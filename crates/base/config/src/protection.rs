@@ -70,7 +70,7 @@ const NAMESPACES: &[(&str, &str)] = &[
     ("camunda.api.grpc.interceptors", PLUGINS),
     ("camunda.api.rest.filters", PLUGINS),
     ("zeebe.broker.index.hiddenVariables", "Variables are hidden with zeebe.broker.index.hiddenVariables"),
-    ("zeebe.broker.index.retention", "History is kept by zeebe.broker.index.retention.minimumAge, .maximumSize and .rules"),
+    ("zeebe.broker.index.retention", "History is kept by zeebe.broker.index.retention.minimumAge, .auditAge, .maximumSize and .rules"),
     ("zeebe.broker.data.backup.retention", RETENTION),
     ("camunda.data.primaryStorage.backup.retention", RETENTION),
     ("zeebe.broker.exporters", EXPORTERS),

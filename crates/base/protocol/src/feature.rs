@@ -28,6 +28,8 @@ features! {
     BaseBackups = V6,
     /// The engine's settings in the partitions' state, and each definition's order of flows.
     RecordedSettings = V6,
+    /// Erasures in the state, and facts that survive a restore.
+    Facts = V6,
 }
 
 impl FeatureLevel {

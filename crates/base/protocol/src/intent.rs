@@ -396,6 +396,10 @@ intents! {
     }
     /// A change of the settings that the cluster has recorded. Zeebe has no such value type.
     Settings = 247, "SETTINGS", SettingsIntent { Update = 0 "UPDATE" command, Updated = 1 "UPDATED" event, }
+    /// Facts that survive a restore. Zeebe has no such value type.
+    Facts = 246, "FACTS", FactsIntent { Merge = 0 "MERGE" command, Merged = 1 "MERGED" event, }
+    /// An audit entry of an operator's action, or from another timeline. Zeebe has no such value type.
+    AuditEntry = 245, "AUDIT_ENTRY", AuditEntryIntent { Created = 0 "CREATED" event, }
     /// The deletion of all data, in test mode. Zeebe has no such value type.
     Purge = 253, "PURGE", PurgeIntent {
         Purge = 0 "PURGE" command, Purging = 1 "PURGING" event, Mark = 2 "MARK" command, Continue = 3 "CONTINUE" command,

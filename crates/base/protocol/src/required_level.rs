@@ -18,6 +18,7 @@ impl Command {
 const fn feature_of_intent(intent: Intent) -> Option<Feature> {
     match intent.value_type() {
         ValueType::Settings => Some(Feature::RecordedSettings),
+        ValueType::Facts => Some(Feature::Facts),
         _ => None,
     }
 }

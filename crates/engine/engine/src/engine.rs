@@ -610,6 +610,7 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
         Of::Purge(_) => to::purge::process(p, command),
         Of::Scale(_) => to::scale::process(p, command),
         Of::Settings(_) => to::settings::process(p, command),
+        Of::Facts(_) => to::facts::process(p, command),
         Of::Identity(_) => to::identity::process(p, command),
         Of::Clock(_) => to::clock::process(p, command),
         Of::ClusterVariable(_) => to::cluster_variable::process(p, command),
@@ -620,7 +621,7 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
         | Of::ProcessInstanceResult(_) | Of::Form(_) | Of::Resource(_) | Of::RuntimeInstruction(_)
         | Of::AgentDefinition(_) | Of::AgentHistory(_) | Of::User(_) | Of::Group(_) | Of::Role(_) | Of::Tenant(_)
         | Of::MappingRule(_) | Of::Authorization(_) | Of::AsyncRequest(_) | Of::ProcessEvent(_)
-        | Of::Decision(_) | Of::DecisionRequirements(_) => {
+        | Of::Decision(_) | Of::DecisionRequirements(_) | Of::AuditEntry(_) => {
             let reason = format!("{} is not a command", command.intent.name());
             p.reject(command, Rejection::invalid_argument(reason));
             Ok(())

@@ -19,7 +19,7 @@ mod tenants;
 
 use prost::Message;
 use skep_protocol::{
-    Intent, Key, OperationReference, Position, Record, RecordType, RecordValue, values,
+    FactsIntent, Intent, Key, OperationReference, Position, Record, RecordType, RecordValue, values,
 };
 use skep_state::{Read, StateError, TableKey, Visit};
 
@@ -28,6 +28,7 @@ use crate::tables::{decode, prefix, scan_range};
 
 /// The tables in the order in which they are read.
 const TABLES: &[u8] = &[
+    prefix::AUDIT_KEY_OFFSET,
     prefix::PROCESSES,
     prefix::DECISION_REQUIREMENTS,
     prefix::DECISIONS,
@@ -158,6 +159,14 @@ impl Inventory {
         records: &mut Vec<Record>,
     ) -> Result<(), StateError> {
         match table {
+            prefix::AUDIT_KEY_OFFSET => {
+                let value = values::Facts {
+                    audit_key_offset: entry.decode()?,
+                    ..values::Facts::default()
+                };
+                records.push(event(Key::NONE, FactsIntent::Merged, value));
+                Ok(())
+            }
             prefix::PROCESSES => definitions::process(state, entry, records),
             prefix::DECISION_REQUIREMENTS => definitions::requirements(state, entry, records),
             prefix::DECISIONS => definitions::decision(entry, records),

@@ -304,3 +304,9 @@ pub const ORDER_WARNINGS_MAX: usize = 100;
 
 /// Elements that such a warning names, so that it stays readable.
 pub const ORDER_WARNING_ELEMENTS_MAX: usize = 50;
+
+/// Facts in one command. Each may cancel an instance, and other commands wait meanwhile.
+pub const FACTS_MAX: usize = 250;
+
+/// Their size, unless there is only one. It leaves room for the events within an evaluation.
+pub const FACTS_BYTES_MAX: usize = 256 << 10;

@@ -479,6 +479,7 @@ pub(crate) fn recorded(command: &Command) -> RecordValue {
         RecordValue::Document(value) => value.for_record().into(),
         RecordValue::Identity(value) => value.for_record().into(),
         RecordValue::Scale(value) => value.for_record().into(),
+        RecordValue::Facts(value) => value.for_record().into(),
         RecordValue::JobBatch(value) => values::JobBatch {
             held: Vec::new(),
             ..value.clone()

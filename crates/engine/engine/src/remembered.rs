@@ -34,6 +34,8 @@ pub(crate) struct Remembered {
     waiting_tokens: FxHashMap<Key, u32>,
     /// Whether any process instance is suspended, if that is known.
     pub any_suspended: Option<bool>,
+    /// Whether an erasure waits for the end of a process instance, if that is known.
+    pub any_pending_erasure: Option<bool>,
     /// Whether tenants other than the default one are in use, if that is known.
     pub has_tenants: Option<bool>,
     /// Whether the engine's configuration includes the recorded settings.

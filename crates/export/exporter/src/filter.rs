@@ -27,12 +27,20 @@ const RECORD_TYPES: [RecordType; 3] = [
     RecordType::CommandRejection,
 ];
 
+/// Ordinary operation writes these, but readers of Zeebe's records do not know them.
+const ON_REQUEST: [ValueType; 4] = [
+    ValueType::Document,
+    ValueType::Identity,
+    ValueType::Facts,
+    ValueType::AuditEntry,
+];
+
 impl Default for Filter {
-    /// Selects everything but DOCUMENT and IDENTITY, which readers of Zeebe's records do not know.
     fn default() -> Filter {
         let mut value_types = [true; 256];
-        value_types[usize::from(ValueType::Document.code())] = false;
-        value_types[usize::from(ValueType::Identity.code())] = false;
+        for value_type in ON_REQUEST {
+            value_types[usize::from(value_type.code())] = false;
+        }
         Filter {
             record_types: [true; 3],
             value_types,
@@ -41,11 +49,12 @@ impl Default for Filter {
 }
 
 impl Filter {
-    /// For a consumer on this node, which also knows DOCUMENT.
+    /// For a consumer on this node, which knows all value types.
     pub(crate) fn local() -> Filter {
-        let mut filter = Filter::default();
-        filter.value_types[usize::from(ValueType::Document.code())] = true;
-        filter
+        Filter {
+            record_types: [true; 3],
+            value_types: [true; 256],
+        }
     }
 
     /// Selects the types with these names; an empty list selects the default.

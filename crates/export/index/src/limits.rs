@@ -130,3 +130,6 @@ pub const EXPORTED_BYTES: usize = if cfg!(test) { 2_000 } else { 8 << 20 };
 
 /// Earlier timelines in a sink's position, which every flush writes. The oldest always stays.
 pub const EARLIER_TIMELINES_MAX: usize = 16;
+
+/// Length of the list of variable names in an audit entry. Hundreds of ordinary names fit.
+pub const AUDITED_NAMES_BYTES: usize = 4 << 10;

@@ -31,6 +31,7 @@ const WAITS: &str = "#waits";
 const DELETIONS: &str = "#deletions";
 const PENDING: &str = "#pending";
 const PENDING_UNTIL: &str = "#pending-until";
+const AUDIT_KEY_OFFSET: &str = "#audit-key-offset";
 /// The name of an entity follows.
 const ERASED: &str = "#erased-";
 
@@ -66,6 +67,8 @@ pub struct Manifest {
     pub parts: Vec<ListedPart>,
     /// Further parts, whose files may be absent.
     pub pending: Pending,
+    /// From the position of a record to the key of its audit entry.
+    pub audit_key_offset: i64,
 }
 
 /// Where the manifest of a generation is.
@@ -84,6 +87,7 @@ impl Default for Manifest {
             coverage: Coverage::default(),
             parts: Vec::new(),
             pending: Pending::default(),
+            audit_key_offset: 0,
         }
     }
 }
@@ -110,6 +114,8 @@ impl Manifest {
         coverage.extend(epochs.into_iter().map(|number| (EPOCHS, Some(number))));
         let with_deletions = self.listed().filter(|part| part.has_deletions);
         coverage.extend(with_deletions.map(|part| (DELETIONS, Some(part.number as i64))));
+        let offset = Some(self.audit_key_offset).filter(|offset| *offset > 0);
+        coverage.extend(offset.map(|it| (AUDIT_KEY_OFFSET, Some(it))));
         let pending = &self.pending;
         coverage.extend(
             pending
@@ -160,13 +166,7 @@ impl Manifest {
                 }
             }
         }
-        let mut file = Vec::new();
-        file.extend_from_slice(MAGIC);
-        file.extend_from_slice(&if has_segments { VERSION } else { 1 }.to_le_bytes());
-        file.extend_from_slice(&(body.len() as u64).to_le_bytes());
-        file.extend_from_slice(&lz4_flex::block::compress(&body));
-        file.extend_from_slice(&crc32c::crc32c(&file).to_le_bytes());
-        file
+        framed(&body, if has_segments { VERSION } else { 1 })
     }
 
     fn decode(file: &[u8]) -> Result<Manifest, Broken> {
@@ -197,6 +197,7 @@ impl Manifest {
             highest: highest(&mut body, &mut notes)?,
             coverage: notes.coverage,
             pending: notes.pending,
+            audit_key_offset: notes.audit_key_offset,
             parts: body.list(12, |body| part(body, version, &notes.with_deletions))?,
         };
         body.end()?;
@@ -224,6 +225,16 @@ impl Manifest {
     }
 }
 
+fn framed(body: &[u8], version: u32) -> Vec<u8> {
+    let mut file = Vec::new();
+    file.extend_from_slice(MAGIC);
+    file.extend_from_slice(&version.to_le_bytes());
+    file.extend_from_slice(&(body.len() as u64).to_le_bytes());
+    file.extend_from_slice(&lz4_flex::block::compress(body));
+    file.extend_from_slice(&crc32c::crc32c(&file).to_le_bytes());
+    file
+}
+
 /// What stands among the greatest keys.
 #[derive(Default)]
 struct Notes {
@@ -231,6 +242,7 @@ struct Notes {
     with_deletions: Vec<u64>,
     pending: Pending,
     absent: BTreeSet<u64>,
+    audit_key_offset: i64,
 }
 
 fn highest(body: &mut Bytes<'_>, notes: &mut Notes) -> Result<Vec<i64>, Broken> {
@@ -249,6 +261,8 @@ fn highest(body: &mut Bytes<'_>, notes: &mut Notes) -> Result<Vec<i64>, Broken> 
             coverage.estimate = Some(key);
         } else if name == LOST_UNTIL {
             coverage.lost_until = Some(key);
+        } else if name == AUDIT_KEY_OFFSET {
+            notes.audit_key_offset = key;
         } else if name == DELETIONS {
             notes.with_deletions.push(key as u64);
         } else if name == PENDING {

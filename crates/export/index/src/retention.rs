@@ -149,6 +149,10 @@ fn expire_some(
         shared.check_open()
     })?;
     for (entity, date) in WITH_DATE {
+        let end = match entity {
+            Entity::AuditLog => since(end, shared.settings.audit_extension),
+            _ => end,
+        };
         let mut ended = unless_held(before(date, end), entity.stamp().and(hold));
         if entity == Entity::DecisionInstance {
             ended = ended.and(!Condition::Field(INSTANCE.to_owned(), Test::Exists));

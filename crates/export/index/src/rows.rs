@@ -32,6 +32,8 @@ pub struct Rows {
     is_stamped: Vec<bool>,
     /// Segments that are not among the parts yet.
     pub(crate) pending: Pending,
+    /// From the position of a record to the key of its audit entry.
+    pub(crate) audit_key_offset: i64,
 }
 
 /// A row that can be changed.
@@ -64,6 +66,7 @@ impl Rows {
             forgotten: Vec::new(),
             position: None,
             pending: Pending::default(),
+            audit_key_offset: 0,
             is_stamped: Entity::ALL
                 .iter()
                 .map(|one| one.stamp().is_some())
@@ -129,6 +132,7 @@ impl Rows {
         parts.extend(part);
         *self = Rows {
             pending: std::mem::take(&mut self.pending),
+            audit_key_offset: self.audit_key_offset,
             ..Rows::new(parts, std::mem::take(&mut self.highest))
         };
     }

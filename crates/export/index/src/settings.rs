@@ -29,6 +29,8 @@ pub struct Settings {
     pub cache_bytes: usize,
     /// What is kept of ended instances.
     pub retention: Retention,
+    /// How much longer audit entries are kept.
+    pub audit_extension: Duration,
     /// Patterns of the names of variables whose values the index must not have.
     pub hidden_variables: Vec<String>,
     /// What exporters keep from expiring.
@@ -102,6 +104,7 @@ impl Settings {
                 bytes,
                 rules: config.rules.iter().map(rule).collect(),
             },
+            audit_extension: config.audit_age.saturating_sub(config.age),
             hidden_variables: config.hidden_variables.clone(),
             hold: Arc::default(),
             resources: config.bytes.is_none().then_some(Resources {
@@ -125,6 +128,7 @@ impl Default for Settings {
             memory_bytes: limits::MEMORY_BYTES,
             cache_bytes: limits::CACHE_BYTES,
             retention: Retention::default(),
+            audit_extension: Duration::ZERO,
             hidden_variables: Vec::new(),
             hold: Arc::default(),
             resources: None,

@@ -271,6 +271,7 @@ impl Storage {
         let parts = parts.collect::<Result<_, IndexError>>()?;
         let mut rows = Rows::new(parts, manifest.highest.clone());
         rows.pending = manifest.pending.clone();
+        rows.audit_key_offset = manifest.audit_key_offset;
         attach_present(&self.shared, &mut rows)?;
         Ok((manifest, rows))
     }
@@ -401,6 +402,7 @@ impl Storage {
             coverage: state.coverage.clone(),
             parts: parts.collect(),
             pending: state.rows.pending.clone(),
+            audit_key_offset: state.rows.audit_key_offset,
         }
     }
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock, mpsc};
 use std::time::Duration;
 
 use futures::FutureExt as _;
-use futures::future::join;
+use futures::future::{join, join3};
 use skep_backup::Listings;
 use skep_backup_service::scheduler;
 use skep_backup_service::scheduler::settings::KeeperSettings;
@@ -30,6 +30,7 @@ use skep_management::Api;
 
 use skep_recovery::checks::Checks;
 use skep_recovery::drill;
+use skep_recovery::facts::Unmerged;
 use skep_recovery::identity::Keeper;
 use skep_recovery::in_place::InPlace;
 use skep_store::{StoreOptions, WriteBack};
@@ -44,6 +45,7 @@ use tracing::{debug, error, info, warn};
 
 use crate::certificates::Certificates;
 use crate::cluster::Joining;
+use crate::in_place::facts::merge_kept;
 use crate::in_place::{self};
 use crate::management::ManagedNode;
 use crate::management::instances::Restorations;
@@ -59,7 +61,7 @@ use crate::scaling::supervisor::Supervisor;
 use crate::servers::{exposure, serve_clients, serve_management};
 use crate::storage::Storage;
 use crate::{BrokerError, Environment, cluster, membership, time_zone};
-use crate::{disk, global_listeners, monitor};
+use crate::{abandoned, disk, global_listeners, monitor};
 
 /// How often unused chunks are collected.
 const COLLECT_INTERVAL: Duration = Duration::from_secs(60 * 60);
@@ -152,7 +154,7 @@ impl Broker {
         supervisor.start().await;
         let disk_watch = start_disk_watch(&config, &data, &log, &router.local)?;
         let (stop, stopped) = watch::channel(false);
-        let mut servers = lead_on(&shared, &node, identity, &stopped);
+        let mut servers = lead_on(&shared, &node, (identity, primary.facts), &stopped);
         let served = (&management, &certificates);
         let joining = Joining::new((&shared, &node.scaling), &monitor, served, &stopped);
         servers.push(joining.start(internal, requests, network.clone())?);
@@ -275,11 +277,11 @@ pub async fn stop_servers(stop: &watch::Sender<bool>, servers: Vec<JoinHandle<()
 }
 
 /// Starts what leaders do beside processing, the exchange of exporter state,
-/// and the recovery of identity.
+/// and the recovery of the facts that survive a restore.
 fn lead_on(
     shared: &Shared,
     node: &Arc<ManagedNode>,
-    identity: Arc<Keeper>,
+    (keeper, facts): (Arc<Keeper>, Unmerged),
     stopped: &watch::Receiver<bool>,
 ) -> Vec<JoinHandle<()>> {
     let (config, router) = (&shared.config, &shared.router);
@@ -330,7 +332,12 @@ fn lead_on(
     work.push(global_listeners::start(listeners, router, stopped));
     work.push(tokio::spawn(unless(
         shutdown::requested(stopped.clone()),
-        identity.run(),
+        join3(
+            keeper.run(),
+            merge_kept(Arc::clone(router), facts),
+            abandoned::merge_for_ever(shared, node),
+        )
+        .map(drop),
     )));
     work
 }
@@ -415,7 +422,7 @@ fn management_api(
     environment: &Environment,
     checks: &Arc<Checks>,
 ) -> (Arc<Api>, Arc<ProtectionMonitor>) {
-    let monitor = ProtectionMonitor::new(&node.router, config.checks);
+    let monitor = ProtectionMonitor::new(&node.router, config.checks, Some(&config.data.directory));
     let exposure = exposure(&config.management);
     let time_limit = request_timeout(config);
     let admin = Arc::new(AdminService::new(node, config, time_limit, checks));

@@ -56,7 +56,7 @@ impl Gateway {
         let certificates = Arc::new(Certificates::default());
         let metrics = GatewayMetrics::new(&certificates, None);
         let calls = Arc::clone(&metrics.calls);
-        let monitor = ProtectionMonitor::new(&router, config.checks);
+        let monitor = ProtectionMonitor::new(&router, config.checks, None);
         let checks = Arc::clone(&monitor.peers);
         let admin = Arc::new(GatewayAdmin {
             checks: Arc::clone(&checks),

@@ -1,5 +1,6 @@
 //! Connects in-place restores (`skep_recovery::in_place`) to this broker's peers and start.
 
+pub mod facts;
 pub mod identity;
 pub mod startup;
 

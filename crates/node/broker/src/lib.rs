@@ -13,6 +13,8 @@
 //! - A failing backup store never delays processing: uploads run in the background, within a
 //!   deadline.
 
+mod abandoned;
+mod audit;
 mod broker;
 mod certificates;
 mod clock_leap;

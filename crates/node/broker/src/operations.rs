@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use skep_admin::audit::Auditor;
 use skep_admin::{Access, Admin, Reply, RequestError};
 use skep_cluster::router::Router;
 use skep_gateway::{LastPurge, Operations};
@@ -12,6 +13,8 @@ use skep_management::{Answered, Asked, Link, remote_admin};
 use skep_protocol::node_message::{ManagementRequest, NodeAnswer, NodeRequest};
 use skep_protocol::{FeatureLevel, NodeId};
 use skep_transport::RequestError as AskError;
+
+use crate::audit::AuditQueue;
 
 /// The admin services, as the REST API uses them.
 pub struct Operators {
@@ -23,6 +26,8 @@ pub struct Operators {
     pub time_limit: Duration,
     /// The last completed purge.
     pub last_purge: LastPurge,
+    /// Records their operations.
+    pub audit: Arc<AuditQueue>,
 }
 
 impl fmt::Debug for Operators {
@@ -34,6 +39,10 @@ impl fmt::Debug for Operators {
 impl Operations for Operators {
     fn last_purge(&self) -> BoxFuture<'_, Option<u64>> {
         Box::pin(self.last_purge.get(&*self.admin))
+    }
+
+    fn auditor(&self) -> Option<&dyn Auditor> {
+        Some(&*self.audit)
     }
 
     fn feature_level(&self) -> Option<FeatureLevel> {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use skep_backup_service::store::StoreOfBroker;
 use skep_cluster::catch_up::Transfers;
 use skep_cluster::catch_up::replica::Executor;
+use skep_cluster::facts_gate::FactsGate;
 use skep_cluster::record::{RecordService, open_register};
 use skep_cluster::role::{NodeRole, PrimaryParts};
 use skep_cluster::roll_call::Standing;
@@ -15,6 +16,7 @@ use skep_data_dir::DataDir;
 use skep_data_dir::ownership::Ownership;
 use skep_partition::Receiver;
 use skep_partition::admission::NodeResources;
+use skep_recovery::facts::Unmerged;
 use skep_recovery::in_place::Participation;
 use tracing::error;
 
@@ -31,6 +33,8 @@ pub struct Primary {
     pub record: Arc<RecordService>,
     pub transfers: Arc<Transfers>,
     pub participation: Participation,
+    /// What the last restore has left for the partitions to merge.
+    pub facts: Unmerged,
 }
 
 /// If the directory belongs to another broker, all replicas are marked as failed.
@@ -50,12 +54,14 @@ pub fn open(
         .map_err(BrokerError::system("read the state of exporters"))?;
     let transfers = Arc::new(Transfers::new(metrics.transfers.clone(), Executor::Threads));
     let participation = Participation::default();
+    let facts = crate::in_place::facts::unmerged(config)?;
     let role = NodeRole::Primary(PrimaryParts {
         standing,
         record: Arc::clone(&register),
         transfers: Arc::clone(&transfers),
         indexes: open_indexes(config, &resources)?,
         identity_gate: gate(config, participation.clone())?,
+        facts_gate: FactsGate::new(facts.partitions()),
         permit: store.map(|store| store.owned.subscribe()),
     });
     let (router, receivers) = make_router(config, role, resources, nodes);
@@ -74,5 +80,6 @@ pub fn open(
         receivers,
         transfers,
         participation,
+        facts,
     })
 }

@@ -10,6 +10,7 @@
 mod record;
 
 use std::fmt;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -27,6 +28,8 @@ use skep_transport::GATEWAY_MIN;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use tracing::{error, warn};
+
+use crate::audit::AuditQueue;
 
 /// How long a starting node waits for a leader before it relies on what it knows itself.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -54,6 +57,8 @@ pub struct ProtectionMonitor {
     pub peers: Arc<AccessChecks>,
     /// Reaches the partitions.
     pub router: Arc<Router>,
+    /// Records what operators do at this node, and failed sign-ins.
+    pub audit: Arc<AuditQueue>,
     own: ChecksConfig,
     state: watch::Sender<State>,
     is_verified: AtomicBool,
@@ -61,8 +66,13 @@ pub struct ProtectionMonitor {
 
 impl ProtectionMonitor {
     /// For a node with these settings. Requests wait until it [runs](Self::run).
-    pub fn new(router: &Arc<Router>, own: ChecksConfig) -> Arc<ProtectionMonitor> {
+    pub fn new(
+        router: &Arc<Router>,
+        own: ChecksConfig,
+        data: Option<&Path>,
+    ) -> Arc<ProtectionMonitor> {
         Arc::new(ProtectionMonitor {
+            audit: AuditQueue::open(router, data),
             peers: Arc::new(AccessChecks::new(router.own, own)),
             router: Arc::clone(router),
             own,

@@ -159,6 +159,7 @@ pub async fn rehearse(
     let begun = Instant::now();
     let request = RestoreRequest {
         keeps_identity: false,
+        erased: skep_recovery::restore::Erased::Ignored,
         patience: Duration::ZERO,
         defers_history: false,
         layout: LayoutSource::InEffect,

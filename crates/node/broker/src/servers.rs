@@ -8,6 +8,8 @@ use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
+use futures::FutureExt as _;
+use futures::future::join;
 use skep_admin::introduction::ApiKind;
 use skep_auth::{AllowedHosts, AuthError, Authenticator};
 use skep_cluster::router::Router;
@@ -140,7 +142,12 @@ async fn protection(
     let router = Arc::clone(&monitor.router);
     Ok(Protection {
         introduction: Arc::new(move |api| router.introduction(api)),
-        operators: authenticator(config.authentication.as_ref(), &config.trusted_proxies).await?,
+        operators: authenticator(
+            config.authentication.as_ref(),
+            &config.trusted_proxies,
+            &monitor.audit,
+        )
+        .await?,
         has_authorizations: clients
             .is_some_and(|it| it.authentication.is_some() && it.security.checks.authorizations),
         has_mtls: tls.is_some_and(TlsConfig::is_mutual),
@@ -176,8 +183,9 @@ pub async fn serve_management(
     let until = shutdown::requested(stopped.clone());
     servers.push(tokio::spawn(shutdown::unless(
         until,
-        Arc::clone(monitor).run(),
+        join(Arc::clone(monitor).run(), Arc::clone(&monitor.audit).run()).map(drop),
     )));
+    api.audit(monitor.audit.clone());
     let api = match config.endpoints.health_details {
         true => api,
         false => api.without_health_details(),
@@ -233,11 +241,8 @@ pub async fn serve_clients(
     stopped: &watch::Receiver<bool>,
     servers: &mut Vec<JoinHandle<()>>,
 ) -> Result<(SocketAddr, Option<SocketAddr>), BrokerError> {
-    let authenticator = authenticator(
-        gateway.authentication.as_ref(),
-        &gateway.security.trusted_proxies,
-    )
-    .await?;
+    let (proxies, audit) = (&gateway.security.trusted_proxies, &monitor.audit);
+    let authenticator = authenticator(gateway.authentication.as_ref(), proxies, audit).await?;
     report::access(gateway);
     let brokers = Arc::clone(&monitor.router);
     let operations = Operators {
@@ -245,6 +250,7 @@ pub async fn serve_clients(
         router: Arc::clone(&brokers),
         time_limit: gateway.request_timeout,
         last_purge: skep_gateway::LastPurge::default(),
+        audit: Arc::clone(audit),
     };
     let directory = DirectoryFeed::new(brokers.clone(), gateway.security.initialization.clone());
     let (feed, until) = (Arc::clone(&directory), shutdown::requested(stopped.clone()));

@@ -74,7 +74,7 @@ impl StandbyBroker {
         });
         let counted = (Arc::clone(&node.metrics.calls), &certificates);
         let exposure = exposure(&config.management);
-        let monitor = ProtectionMonitor::new(&router, config.checks);
+        let monitor = ProtectionMonitor::new(&router, config.checks, Some(&config.data.directory));
         let api = Arc::new(Api::of_broker(
             monitor.report_in(node.clone()),
             node,

@@ -1,4 +1,4 @@
-//! Holds identity still during an in-place restore: `docs/internals/in-place-restore.md`.
+//! Holds identity, erasures and versions still during an in-place restore: `docs/internals/in-place-restore.md`.
 //!
 //! **Invariants**
 //! - No change is acknowledged after this broker has promised to switch, so the identity that is
@@ -8,7 +8,7 @@
 use skep_dispatch::BrokerError;
 use skep_engine::tables::identity;
 use skep_protocol::preview::Preview;
-use skep_protocol::{Command, IdentityIntent, Intent};
+use skep_protocol::{Command, DocumentIntent, IdentityIntent, Intent};
 
 use crate::partition::Partition;
 
@@ -21,21 +21,30 @@ pub struct IdentityGate {
 }
 
 fn closed() -> BrokerError {
-    let message =
-        "An in-place restore is carrying the users and authorizations over. Try again in a moment";
+    let message = "An in-place restore is carrying users, authorizations, erasures and versions over. Try again in a moment";
     BrokerError::ResourceExhausted {
         message: message.to_owned(),
     }
 }
 
 impl IdentityGate {
-    /// Whether a command is a change that has to pass the gate.
+    /// Whether a command changes a fact that survives a restore.
     pub(crate) fn concerns(command: &Command) -> bool {
-        matches!(command.intent, Intent::Identity(intent) if intent != IdentityIntent::Replace)
+        match command.intent {
+            Intent::Identity(intent) => intent != IdentityIntent::Replace,
+            Intent::Deployment(_)
+            | Intent::HistoryDeletion(_)
+            | Intent::Document(DocumentIntent::Delete) => true,
+            _ => false,
+        }
     }
 
-    pub(crate) async fn admit_change(&self, partition: &Partition) -> Result<(), BrokerError> {
-        if let Some(wanted) = &self.restore_id {
+    pub(crate) async fn admit_change(
+        &self,
+        partition: &Partition,
+        intent: Intent,
+    ) -> Result<(), BrokerError> {
+        if let (Some(wanted), Intent::Identity(_)) = (&self.restore_id, intent) {
             let found = partition
                 .inspect(|replica| identity::restore_id(&replica.state))
                 .await;

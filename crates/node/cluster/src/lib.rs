@@ -8,6 +8,7 @@ pub mod batch_operations;
 pub mod catch_up;
 pub mod drain;
 pub mod exporters;
+pub mod facts_gate;
 mod feature_level;
 pub mod fence;
 pub mod identity_gate;

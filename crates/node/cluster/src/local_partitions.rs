@@ -23,6 +23,7 @@ use tracing::info;
 
 use crate::backups::steps;
 use crate::drain::gate::Gate;
+use crate::facts_gate;
 use crate::fence::state::{FENCED, SiteFence};
 use crate::identity_gate::IdentityGate;
 use crate::partition::{Partition, Partitions};
@@ -127,6 +128,12 @@ impl LocalPartitions {
         if !self.is_permitted() {
             Box::pin(self.await_permit(partition, &command)).await?;
         }
+        if let Some(gate) = self.role.closed_facts_gate()
+            && !Box::pin(gate.admits(&self.partitions.view, partition, &command)).await
+        {
+            let message = facts_gate::CLOSED.to_owned();
+            return Err(BrokerError::ResourceExhausted { message });
+        }
         // The sender has learned of a higher level before this node. It retries, so that the
         // command follows the barrier in this partition's log.
         let level = self.partitions.view.feature_level();
@@ -139,7 +146,7 @@ impl LocalPartitions {
             .identity_gate()
             .filter(|_| IdentityGate::concerns(&command));
         if let Some(gate) = identity_gate {
-            Box::pin(gate.admit_change(&target)).await?;
+            Box::pin(gate.admit_change(&target, command.intent)).await?;
         }
         let mut waiting = self.requests.begin(partition);
         let expires = expires(command.intent);
@@ -268,6 +275,11 @@ impl LocalPartitions {
             let reason = format!("this node has no complete replica of partition {partition}");
             QueryError::Unavailable(reason)
         })?;
+        if let Some(gate) = self.role.closed_facts_gate()
+            && !Box::pin(gate.admits_search(&self.partitions.view, partition)).await
+        {
+            return Err(QueryError::Unavailable(facts_gate::CLOSED.to_owned()));
+        }
         match self.role.standby() {
             Some(standby) => Box::pin(standby.search(indexes, partition, question)).await,
             None => indexes.answer(target.applied(), question).await,

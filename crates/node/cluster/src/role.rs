@@ -12,6 +12,7 @@ use skep_record::Register;
 use tokio::sync::watch;
 
 use crate::catch_up::Transfers;
+use crate::facts_gate::FactsGate;
 use crate::identity_gate::IdentityGate;
 use crate::roll_call::Standing;
 use crate::standby_reads::Reads;
@@ -46,6 +47,8 @@ pub struct PrimaryParts {
     pub indexes: Option<Arc<Indexes>>,
     /// Holds identity still during an in-place restore.
     pub identity_gate: IdentityGate,
+    /// Holds clients back after a restore.
+    pub facts_gate: FactsGate,
     /// The permit of the backup store, if it has one.
     pub permit: Option<watch::Receiver<Permit>>,
 }
@@ -84,6 +87,11 @@ impl NodeRole {
     /// A primary's replica of the cluster record.
     pub fn record(&self) -> Option<&Arc<Register>> {
         Some(&self.primary()?.record)
+    }
+
+    /// The gate of a primary that has yet to merge the facts from before a restore.
+    pub fn closed_facts_gate(&self) -> Option<&FactsGate> {
+        Some(&self.primary()?.facts_gate).filter(|gate| !gate.is_open())
     }
 
     pub(crate) fn identity_gate(&self) -> Option<&IdentityGate> {

@@ -417,6 +417,7 @@ impl Exporters {
             head: Mutex::default(),
             log,
             is_verified: AtomicBool::new(false),
+            other_log: OnceLock::new(),
         })
     }
 

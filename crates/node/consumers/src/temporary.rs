@@ -1,6 +1,7 @@
 //! Makes temporary indexes from a backup and the log archive: for row exporters that have to catch
-//! up, and to replace an index that is damaged.
+//! up, to replace an index that is damaged, and for the audit entries of an abandoned timeline.
 
+pub mod audit;
 pub(crate) mod batches;
 mod files;
 pub(crate) mod limits;
@@ -36,7 +37,16 @@ impl Context {
         lineage: Arc<StoreLineage>,
         exporter: Option<String>,
     ) -> Option<Context> {
-        let index = config.index.as_ref().filter(|_| lineage.has_archive())?;
+        Context::of_backups(config, lineage, exporter).filter(|it| it.lineage.has_archive())
+    }
+
+    /// The same for an index that may need only a backup.
+    fn of_backups(
+        config: &BrokerConfig,
+        lineage: Arc<StoreLineage>,
+        exporter: Option<String>,
+    ) -> Option<Context> {
+        let index = config.index.as_ref()?;
         let partition = lineage.partition;
         Some(Context {
             lineage,

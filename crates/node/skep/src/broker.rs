@@ -100,6 +100,7 @@ pub async fn run(BrokerArguments { drill, config }: BrokerArguments) -> Result<(
     if asked == Asked::Restore {
         let arguments = OfflineArguments {
             restore_identity: false,
+            restore_erased: false,
             point: PointArguments {
                 timeline: timeline_of_environment()?,
                 ..PointArguments::default()
@@ -254,6 +255,7 @@ async fn restore_first(
         layout: restore::layout_source(LayoutSource::SingleBroker)?,
         defers_history: false,
         restores_identity: false,
+        restores_erased: false,
     };
     restore::restore_configured(config, first.choice, options)
         .await

@@ -15,9 +15,9 @@ use crate::configuration::ConfigArguments;
 use crate::connection::{Connected, ConnectionArguments};
 use crate::noun::Noun;
 use crate::{
-    backoff, backup, broker, cluster, decisions, definitions, dev, evaluate, exporters, forms,
-    identity, import, incidents, init, instances, jobs, messages, processes, restore, standby,
-    tasks, timers, variables, workers,
+    audit, backoff, backup, broker, cluster, decisions, definitions, dev, evaluate, exporters,
+    forms, identity, import, incidents, init, instances, jobs, messages, processes, restore,
+    standby, tasks, timers, variables, workers,
 };
 
 /// A workflow broker that Zeebe's clients use unmodified, with backup and restore at its heart.
@@ -56,7 +56,7 @@ Operate
   broker, gateway              run a node with your configuration
   status, cluster, standby     health; scaling and repair; a second site
   backup, restore              take and verify backups; go back to one
-  exporters, identity          outputs; users, roles and tenants
+  exporters, identity, audit   outputs; users and tenants; who did what
   import                       turn the state of a Zeebe into a backup
   completions, man             for your shell
 
@@ -137,6 +137,9 @@ pub enum Command {
     /// Manage users, groups, roles, tenants, mapping rules and authorizations.
     #[command(after_help = identity::HELP)]
     Identity(Connected<identity::IdentityArguments>),
+    /// List who has done what.
+    #[command(after_help = audit::HELP)]
+    Audit(Connected<Noun<audit::Verb, audit::ListArguments>>),
     /// Print a script that completes commands in a shell.
     #[command(after_help = COMPLETIONS_HELP)]
     Completions {

@@ -30,6 +30,7 @@ macro_rules! eprintln {
 
 mod addressing;
 mod again;
+mod audit;
 mod backoff;
 mod backup;
 mod broker;
@@ -158,6 +159,7 @@ async fn dispatch(Line { command, intent }: Line) -> Result<(), Failure> {
         Command::Workers(it) => at_target(it, intent, workers::run).await,
         Command::Backoff(it) => at_target(it, intent, backoff::run).await,
         Command::Messages(it) => at_target(it, intent, messages::run).await,
+        Command::Audit(it) => at_target(it, intent, audit::run).await,
         Command::Timers(it) => at_target(it, intent, timers::run).await,
         Command::Variables(it) => at_target(it, intent, variables::run).await,
         Command::Identity(it) => at_target(it, intent, identity::run).await,

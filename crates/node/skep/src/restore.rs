@@ -22,7 +22,7 @@ use skep_config::BrokerConfig;
 use skep_data_dir::{DataDirState, inspect_data_dir, is_drill_data, set_drill_data};
 use skep_recovery::diverged::archived_after;
 use skep_recovery::restore::{
-    LayoutSource, Outcome, RestoreRequest, Restored, WantedPoint, restore,
+    Erased, LayoutSource, Outcome, RestoreRequest, Restored, WantedPoint, restore,
 };
 use tracing::{info, warn};
 
@@ -53,21 +53,21 @@ pub async fn run(target: &Target, noun: Noun<Verb, OfflineArguments>) -> Result<
         }
         Verb::Cluster {
             point,
-            restore_identity,
+            facts,
             cluster,
         } => Cluster::new(target, cluster)
             .await?
-            .restore(&point, restore_identity)
+            .restore(&point, facts)
             .await
             .map(drop),
         Verb::Undo {
             restore,
-            restore_identity,
+            facts,
             cluster,
         } => {
             Cluster::new(target, cluster)
                 .await?
-                .undo(&restore, restore_identity)
+                .undo(&restore, facts)
                 .await
         }
         Verb::DiscardPrevious { restore, cluster } => {
@@ -126,6 +126,7 @@ async fn restore_directory(
         })?,
         defers_history: arguments.defer_history,
         restores_identity: arguments.restore_identity,
+        restores_erased: arguments.restore_erased,
     };
     let config = &configuration.read;
     let (restored, store) = restore_configured(config, choice, options).await?;
@@ -213,6 +214,7 @@ pub struct Options<'a> {
     pub layout: LayoutSource,
     pub defers_history: bool,
     pub restores_identity: bool,
+    pub restores_erased: bool,
 }
 
 impl Options<'_> {
@@ -226,6 +228,10 @@ impl Options<'_> {
             layout: self.layout,
             defers_history: deferral(self.defers_history, config)?,
             keeps_identity: !(self.restores_identity || is_set("ZEEBE_RESTORE_IDENTITY")?),
+            erased: match self.restores_erased || is_set("ZEEBE_RESTORE_ERASED")? {
+                true => Erased::Returns,
+                false => Erased::StaysErased,
+            },
             patience: OUTAGE_PATIENCE,
             timeline: self.timeline,
             point: choice.wanted(),

@@ -219,10 +219,9 @@ impl Brokers {
             true => RestoreTarget::Undo(None),
             false => RestoreTarget::Stored(Selection { point, timeline }),
         };
-        self.ask(
-            node,
-            |it| async move { it.begin_to_lead(target, false).await },
-        );
+        self.ask(node, |it| async move {
+            it.begin_to_lead(target, Default::default()).await
+        });
     }
 
     /// Runs a request on a broker, if it serves. It may be refused.

@@ -146,6 +146,7 @@ interface Command {
   actorType: string;
   result: string;
   entityDescription: string | null;
+  abandonedTimeline?: number | null;
 }
 
 function Commands({ instance }: Scoped) {
@@ -176,6 +177,9 @@ function Commands({ instance }: Scoped) {
               {words(one.entityType)}
               {one.entityDescription && <span class="muted"> {one.entityDescription}</span>}
               {one.result === "FAIL" && <State kind="stuck">Rejected</State>}
+              {one.abandonedTimeline && (
+                <span class="muted"> on abandoned timeline {one.abandonedTimeline}</span>
+              )}
             </td>
             <td>{actorOf(one)}</td>
             <td>

@@ -203,14 +203,16 @@ export interface AuditEntry {
   actorId: string | null;
   /** The new assignee. */
   relatedEntityKey: string | null;
+  abandonedTimeline?: number | null;
 }
 
-/** The commands about a task, the oldest first. */
+/** The commands about a task, the oldest first, without those that a restore has dropped. */
 export async function auditLog(task: Task, signal: AbortSignal): Promise<AuditEntry[]> {
   if (task.isJobBased) return [];
   const path = `${pathOf(task)}/audit-logs/search`;
-  return (await searchUpTo<AuditEntry>(path, { sort: [{ field: "timestamp" }] }, Infinity, signal))
-    .items;
+  const query = { sort: [{ field: "timestamp" }] };
+  const { items } = await searchUpTo<AuditEntry>(path, query, Infinity, signal);
+  return items.filter((entry) => !entry.abandonedTimeline);
 }
 
 const variablesPath = (task: Task) =>

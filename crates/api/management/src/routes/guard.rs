@@ -223,22 +223,28 @@ impl Guard {
         if let Some(operators) = &self.protection.operators
             && (needs_operator || credentials(head).is_some_and(|given| operators.has_user(given)))
         {
-            match self.unauthenticated(head, from) {
-                None => {
-                    head.extensions.insert(Operator);
-                }
-                refusal if needs_operator => return refusal,
-                Some(_) => {}
+            let refusal = self.unauthenticated(head, from);
+            if needs_operator && refusal.is_some() {
+                return refusal;
             }
         }
         self.restricted(endpoint, head)
     }
 
-    fn unauthenticated(&self, head: &Parts, from: SocketAddr) -> Option<Response> {
+    /// Refuses a request, or marks it with its operator.
+    fn unauthenticated(&self, head: &mut Parts, from: SocketAddr) -> Option<Response> {
         let operators = self.protection.operators.as_ref()?;
-        let denied = operators
-            .check_configured(&head.headers, &Peer::new(from.ip()))
-            .err()?;
+        let denied = match operators.check_configured(&head.headers, &Peer::new(from.ip())) {
+            Ok(verified) => {
+                let operator = Operator {
+                    name: verified.principal.id.clone(),
+                    replaces_client: self.rest.is_some(),
+                };
+                head.extensions.insert(operator);
+                return None;
+            }
+            Err(denied) => denied,
+        };
         if denied == Denied::TooOften {
             return Some(refuse(
                 head,

@@ -7,6 +7,7 @@
 //! - Only [`Planner`] chooses a restore point. Its rules (`plan`, `protection`) do no I/O.
 //! - Planning writes nothing, and lists only the part of the log archive that the plan needs.
 
+mod abandoned;
 mod ancestry;
 mod bases;
 pub mod export_gaps;
@@ -29,6 +30,7 @@ mod tips;
 mod trim;
 mod writers;
 
+pub use abandoned::{Abandoned, Extent};
 pub use ancestry::{Ancestry, AncestryReader, LogBatches};
 pub use bases::refresh_caches;
 pub use fencing::HEARTBEAT_PATH;

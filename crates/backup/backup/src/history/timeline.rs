@@ -48,6 +48,9 @@ pub struct Timeline {
     /// The in-place restore whose kept identity replaces that of the state it began with.
     #[serde(default, skip_serializing_if = "is_default")]
     pub kept_identity: Option<String>,
+    /// Whether its promotion brings back what was erased after the restore point.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub restores_erased: bool,
     /// The access checks of its brokers, as bits. A standby must not serve reads with fewer.
     #[serde(default, skip_serializing_if = "is_default")]
     pub protection: u8,
@@ -114,6 +117,7 @@ impl Timeline {
             members: Vec::new(),
             legacy: false,
             kept_identity: None,
+            restores_erased: false,
             protection: 0,
             lease_ms: 0,
             handover: None,

@@ -147,7 +147,7 @@ fn decide_undo(places: &Places, id: &str) {
 fn keep_identity(places: &Places, id: &str) {
     let (restore_id, snapshot) = (id.to_owned(), String::new());
     places
-        .keep_identity(&KeptIdentity {
+        .keep(&KeptIdentity {
             restore_id,
             snapshot,
         })

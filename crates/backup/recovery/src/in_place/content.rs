@@ -14,13 +14,14 @@ use skep_data_dir::{DataDirState, Incarnation, inspect_data_dir};
 use tokio::sync::oneshot;
 
 use crate::in_place::read::Read;
-use crate::restore::{LayoutSource, RestoreRequest, Restored, restore};
+use crate::restore::{Erased, LayoutSource, RestoreRequest, Restored, restore};
 
 /// Restores into a directory, which is empty; or finds out whether it could. The brokers of one
-/// restore have the same `id`, which no other restore has.
+/// restore have the same `id`, which no other restore has. With `stored_identity`, the newest identity
+/// comes from the store instead of the running brokers.
 pub async fn fill(
     config: &BrokerConfig,
-    (selection, id): (Selection, &str),
+    (selection, id, stored_identity): (Selection, &str, bool),
     (directory, dry_run): (&Path, bool),
     read: Arc<Read>,
     cancel: Cancel,
@@ -36,8 +37,9 @@ pub async fn fill(
         let work = async {
             let store = open_blob_store(&store).map_err(|error| error.to_string())?;
             let request = RestoreRequest {
-                // The running brokers have it.
-                keeps_identity: false,
+                keeps_identity: stored_identity,
+                // The choice is applied when the facts of the running brokers are added.
+                erased: Erased::StaysErased,
                 patience: std::time::Duration::ZERO,
                 layout: LayoutSource::InEffect,
                 // Only backups with an index keep its segments in the store.

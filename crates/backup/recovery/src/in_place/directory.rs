@@ -72,7 +72,7 @@ impl DataDirectory {
         // What an interrupted restore has left is no reason against the next one.
         let directory = self.places.next().join("check");
         let read = Arc::default();
-        let point = (selection, "check");
+        let point = (selection, "check", false);
         let found = fill(&self.config, point, (&directory, true), read, Cancel::new()).await?;
         let Outcome::WouldDo {
             partitions,
@@ -137,7 +137,7 @@ impl Disk for DataDirectory {
 
     fn prepare(
         &self,
-        selection: Selection,
+        (selection, stored_identity): (Selection, bool),
         id: String,
         read: Arc<Read>,
         cancel: Cancel,
@@ -145,7 +145,8 @@ impl Disk for DataDirectory {
         Box::pin(async move {
             let directory = self.places.next();
             let place = (directory.as_path(), false);
-            let filling = fill(&self.config, (selection, &id), place, read, cancel.clone());
+            let point = (selection, id.as_str(), stored_identity);
+            let filling = fill(&self.config, point, place, read, cancel.clone());
             let mut filling = std::pin::pin!(filling);
             loop {
                 if let Ok(filled) = timeout(SPACE_INTERVAL, &mut filling).await {

@@ -27,7 +27,7 @@ pub struct Host {
     pub peers: Arc<dyn Peers>,
     /// Its data directory.
     pub disk: Arc<dyn Disk>,
-    /// Carries the identity over a switch; `None` for data that has none.
+    /// Carries identity and other facts over a switch; `None` for data that has none.
     pub identity: Option<Arc<Keeper>>,
 }
 
@@ -97,9 +97,10 @@ pub trait Disk: Send + Sync {
     fn check(&self, selection: Selection) -> BoxFuture<'_, Reply<Check>>;
 
     /// Restores beside the data. The same selection and id give the same incarnation everywhere.
+    /// The flag says whether to keep the newest identity in the store.
     fn prepare(
         &self,
-        selection: Selection,
+        selection: (Selection, bool),
         id: String,
         read: Arc<Read>,
         cancel: Cancel,

@@ -15,13 +15,16 @@ use skep_admin::{
 use skep_backup::Cancel;
 use tracing::{info, warn};
 
-use crate::in_place::node::{BackTo, InPlace, Led};
+use crate::in_place::node::{BackTo, InPlace, Led, Options};
 use crate::in_place::part::hex;
 
 /// How often the others are asked how far they are.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 /// How often a broker is told that it is decided. One that does not hear it finds out by itself.
 const TELLINGS: u32 = 3;
+
+const ERASED_RETURNS: &str =
+    "History and documents that were deleted after the restore point come back.";
 
 impl InPlace {
     /// Gives a broker an order.
@@ -44,7 +47,7 @@ impl InPlace {
     }
 
     /// Checks a restore on all brokers, and changes nothing.
-    async fn plan(self: &Arc<Self>, target: RestoreTarget, restore_identity: bool) -> Reply<Plan> {
+    async fn plan(self: &Arc<Self>, target: RestoreTarget, options: Options) -> Reply<Plan> {
         self.check_restorable()?;
         let mut reports = self.reports(&Order::ReportKept).await?;
         if let Some(other) = reports.iter().find(|one| one.release != self.host.release) {
@@ -83,9 +86,11 @@ impl InPlace {
             BackTo::Stored(_) => None,
         };
         let keeps_identity = match &self.host.identity {
-            Some(keeper) => keeper.decide(restore_identity, undone, &mut notes).await?,
+            Some(_) if options.is_empty && !options.restore_identity => false,
+            Some(keeper) => (keeper.decide(options.restore_identity, undone, &mut notes)).await?,
             None => false,
         };
+        notes.extend(options.restore_erased.then(|| ERASED_RETURNS.to_owned()));
         Ok(Plan {
             keeps_identity,
             back_to,
@@ -99,9 +104,9 @@ impl InPlace {
     pub async fn check(
         self: &Arc<Self>,
         target: RestoreTarget,
-        restore_identity: bool,
+        options: Options,
     ) -> Reply<RestoreCheck> {
-        let plan = self.plan(target, restore_identity).await?;
+        let plan = self.plan(target, options).await?;
         let mut checks = plan.reports.iter().filter_map(|it| it.check.as_ref());
         let dropped_after_ms = checks.find_map(|check| check.shared_until_ms);
         let brokers = plan.reports.into_iter().map(|report| BrokerCheck {
@@ -162,7 +167,7 @@ impl InPlace {
     pub async fn begin_to_lead(
         self: &Arc<Self>,
         target: RestoreTarget,
-        restore_identity: bool,
+        options: Options,
     ) -> Reply<String> {
         let Plan {
             keeps_identity,
@@ -170,7 +175,7 @@ impl InPlace {
             reports,
             kept,
             ..
-        } = self.plan(target, restore_identity).await?;
+        } = self.plan(target, options).await?;
         if let Some(busy) = reports.iter().find_map(|report| report.leads.as_ref()) {
             let text = format!("the restore {busy} is in progress");
             return Err(RequestError::Conflict(text));
@@ -182,6 +187,7 @@ impl InPlace {
             id: id.clone(),
             back_to,
             keeps_identity,
+            options,
             cancel: Cancel::new(),
             ended: Mutex::default(),
         });
@@ -270,9 +276,8 @@ impl InPlace {
             undone,
         };
         self.ask_all(brokers, &promise).await?;
-        if led.keeps_identity {
-            let id = led.id.clone();
-            self.ask_all(brokers, &Order::KeepIdentity { id }).await?;
+        if self.host.identity.is_some() {
+            self.ask_all(brokers, &keep(led)).await?;
         }
         self.check_restorable()?;
         // The decision: if this broker dies before, nobody switches, and if it dies afterwards, all
@@ -290,6 +295,7 @@ impl InPlace {
             id: led.id.clone(),
             selection,
             led_by: self.host.id,
+            stored_identity: led.options.is_empty && !led.options.restore_identity,
         };
         self.ask_all(brokers, &prepare).await?;
         loop {
@@ -345,6 +351,20 @@ struct Plan {
     reports: Vec<Report>,
     kept: Vec<PreviousData>,
     notes: Vec<String>,
+}
+
+fn keep(led: &Led) -> Order {
+    let description = match describe(led.back_to.clone()) {
+        ResolvedTarget::Undo { before } => format!("Undo of the restore {before}"),
+        ResolvedTarget::Backup { backup_id } => format!("In-place restore to backup {backup_id}"),
+        ResolvedTarget::Time { time, .. } => format!("In-place restore to {time}"),
+    };
+    Order::Keep {
+        id: led.id.clone(),
+        description,
+        keeps_identity: led.keeps_identity,
+        restores_erased: led.options.restore_erased,
+    }
 }
 
 fn sum_kept(reports: &[Report]) -> Vec<PreviousData> {

@@ -29,10 +29,23 @@ pub struct Led {
     pub back_to: BackTo,
     /// Whether the current identity replaces that of the restored data.
     pub keeps_identity: bool,
+    /// What the operator has chosen.
+    pub options: Options,
     /// Gives it up, unless it is decided.
     pub cancel: Cancel,
     /// Why it has ended without a switch.
     pub ended: Mutex<Option<String>>,
+}
+
+/// What a restore does with the facts that otherwise survive it.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Options {
+    /// Whether users and rights are those of the restored data.
+    pub restore_identity: bool,
+    /// Whether data that was erased after the restore point comes back.
+    pub restore_erased: bool,
+    /// Whether the running cluster began empty, so that only the store has the newest identity.
+    pub is_empty: bool,
 }
 
 /// What a cluster goes back to.

@@ -9,6 +9,7 @@ use skep_backup::Cancel;
 use skep_data_dir::{Incarnation, Promise, Stage, Switch};
 use tracing::{info, warn};
 
+use crate::facts::Restoration;
 use crate::in_place::host::Host;
 use crate::in_place::node::InPlace;
 use crate::in_place::part::{Attempt, OwnPart, hex};
@@ -42,9 +43,10 @@ impl InPlace {
                 id,
                 selection,
                 led_by,
+                stored_identity,
             } => {
                 let attempt = self.begin(id, led_by, PartStage::Preparing)?;
-                let preparing = Arc::clone(self).prepare(attempt, selection);
+                let preparing = Arc::clone(self).prepare(attempt, (selection, stored_identity));
                 self.host.clock.spawn(Box::pin(preparing));
             }
             Order::Promise {
@@ -59,7 +61,19 @@ impl InPlace {
                 };
                 self.promise(&attempt, &incarnation, undone).await?;
             }
-            Order::KeepIdentity { id } => self.keep_identity(id).await?,
+            Order::Keep {
+                id,
+                description,
+                keeps_identity,
+                restores_erased,
+            } => {
+                let restoration = Restoration {
+                    id,
+                    description,
+                    restores_erased,
+                };
+                self.keep(restoration, keeps_identity).await?;
+            }
             Order::Switch { id } => self.commit(&id).await?,
             Order::Drop { id, led_by } => {
                 if let Some(attempt) = self.attempt(&id, led_by) {
@@ -117,7 +131,7 @@ impl InPlace {
         Ok(attempt)
     }
 
-    async fn prepare(self: Arc<Self>, attempt: Arc<Attempt>, selection: Selection) {
+    async fn prepare(self: Arc<Self>, attempt: Arc<Attempt>, selection: (Selection, bool)) {
         let _changing = self.changing.lock().await;
         if self.stage(&attempt).is_none() {
             return;
@@ -136,7 +150,11 @@ impl InPlace {
         });
     }
 
-    async fn restore_beside(&self, attempt: &Attempt, selection: Selection) -> Reply<Incarnation> {
+    async fn restore_beside(
+        &self,
+        attempt: &Attempt,
+        selection: (Selection, bool),
+    ) -> Reply<Incarnation> {
         let (disk, id) = (&self.host.disk, attempt.id.clone());
         let (read, cancel) = (Arc::clone(&attempt.read), attempt.cancel.clone());
         disk.drop_prepared().await?;
@@ -185,11 +203,13 @@ impl InPlace {
         Ok(())
     }
 
-    async fn keep_identity(&self, id: String) -> Reply<()> {
-        let attempt = self.attempt(&id, None).ok_or_else(lacks_data)?;
+    async fn keep(&self, restoration: Restoration, keeps_identity: bool) -> Reply<()> {
+        let attempt = self.attempt(&restoration.id, None).ok_or_else(lacks_data)?;
         let _changing = self.changing.lock().await;
         match (&self.host.identity, self.stage(&attempt)) {
-            (Some(keeper), Some(PartStage::Promised)) => keeper.save(id).await,
+            (Some(keeper), Some(PartStage::Promised)) => {
+                keeper.save(restoration, keeps_identity).await
+            }
             _ => Err(lacks_data()),
         }
     }

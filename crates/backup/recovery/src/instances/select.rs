@@ -119,6 +119,7 @@ fn finish(
         candidate.report.current = run.current.remove(key);
         if let Some(content) = &mut candidate.content {
             content.again = selection.again;
+            content.restores_erased = selection.restore_erased;
         }
     }
     let mut plan = Plan {

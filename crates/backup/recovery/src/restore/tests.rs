@@ -250,6 +250,7 @@ impl Node {
         let config = BrokerConfig::from_source(&source).unwrap();
         let request = RestoreRequest {
             keeps_identity: false,
+            erased: crate::restore::Erased::Ignored,
             patience: Duration::ZERO,
             defers_history: false,
             layout: LayoutSource::InEffect,

@@ -11,7 +11,7 @@ use skep_backup::{
     StoreOwner, read_backup,
 };
 use skep_data_dir::{
-    IdentityFile, Incarnation, KeptIdentity, RestoreMarker, RoleChange, StandbyRecord,
+    IdentityFile, Incarnation, KeptFacts, KeptIdentity, RestoreMarker, RoleChange, StandbyRecord,
 };
 use skep_engine::tables::checkpoint::Checkpoint;
 use skep_engine::tables::keys;
@@ -69,6 +69,7 @@ impl StandbyData {
         }
         let origin = origin_of(timeline)?.clone();
         self.keep_identity(timeline).await?;
+        Box::pin(self.keep_facts(timeline)).await?;
         let timeline = timeline.clone();
         self.blocking(move |data| {
             let (head, counter) = data.seal_state(&timeline, &origin)?;
@@ -101,6 +102,7 @@ impl StandbyData {
         self.blocking(move |data| {
             // An interrupted seal may have left it.
             KeptIdentity::remove(&data.places.data)?;
+            KeptFacts::remove(&data.places.data)?;
             // The cluster may have grown since its timeline began.
             let count = data.config.partitions_count().max(marker.partition_count);
             data.fit_timeline((timeline.number, count), spread)?;

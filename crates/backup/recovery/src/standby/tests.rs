@@ -109,6 +109,7 @@ impl Site {
         };
         let request = RestoreRequest {
             keeps_identity: false,
+            erased: crate::restore::Erased::Ignored,
             patience: Duration::ZERO,
             defers_history: false,
             layout: LayoutSource::InEffect,

@@ -8,6 +8,7 @@ use crate::ConfigError;
 /// Value types that are exported only on request.
 const OFF_BY_DEFAULT: &[ValueType] = &[
     ValueType::AsyncRequest,
+    ValueType::AuditEntry,
     ValueType::BatchOperationChunk,
     ValueType::BatchOperationCreation,
     ValueType::BatchOperationExecution,
@@ -15,6 +16,7 @@ const OFF_BY_DEFAULT: &[ValueType] = &[
     ValueType::BatchOperationPartitionLifecycle,
     ValueType::Checkpoint,
     ValueType::Document,
+    ValueType::Facts,
     ValueType::Job,
     ValueType::JobBatch,
     ValueType::MessageBatch,

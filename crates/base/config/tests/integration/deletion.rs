@@ -109,6 +109,10 @@ fn ambiguous_or_ignored_deletion_settings_are_refused() {
             "unambiguous unit",
         ),
         ("ZEEBE_BROKER_INDEX_RETENTION_MAXIMUMSIZE=50", "50GB"),
+        (
+            "ZEEBE_BROKER_INDEX_RETENTION_AUDITAGE=7d",
+            "at least as long",
+        ),
         ("ZEEBE_BROKER_INDEX_RETENTION_MAXAGE=365d", "not supported"),
         (
             "ZEEBE_BROKER_INDEX_RETENTION_ENABLED=false",

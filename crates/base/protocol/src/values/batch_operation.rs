@@ -297,6 +297,9 @@ pub struct HistoryDeletion {
     /// What is deleted with a process instance.
     #[prost(message, optional, boxed, tag = "4")]
     pub dependents: Option<Box<Dependents>>,
+    /// Whether it repeats a deletion of an abandoned timeline.
+    #[prost(bool, tag = "5")]
+    pub is_repeated: bool,
 }
 
 /// What belongs to an ended process instance. Only the index knows it.

@@ -14,6 +14,7 @@ mod deployment;
 mod distribution;
 mod document;
 mod event;
+mod facts;
 mod form;
 mod global_listener;
 mod identity;
@@ -43,6 +44,7 @@ pub use deployment::*;
 pub use distribution::*;
 pub use document::*;
 pub use event::*;
+pub use facts::*;
 pub use form::*;
 pub use global_listener::*;
 pub use identity::*;
@@ -137,6 +139,7 @@ record_values! {
     ClusterVariable(ClusterVariable), Expression(Expression), SecretReference(SecretReference),
     AsyncRequest(AsyncRequest), GlobalListener(GlobalListener), GlobalListenerBatch(GlobalListenerBatch),
     TimerUpdate(TimerUpdate), RetryBackoff(RetryBackoff), Scale(Scale), Settings(Settings),
+    Facts(Facts), AuditEntry(AuditEntry),
     AgentDefinition(AgentDefinition), AgentInstance(AgentInstance), AgentHistory(AgentHistory), Identity(Identity);
     User, Group, Role, Tenant, MappingRule, Authorization: Box<IdentityEntry>
 }

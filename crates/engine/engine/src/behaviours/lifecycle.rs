@@ -500,5 +500,6 @@ pub(crate) fn instance_ended(
     message_starts::instance_ended(p, instance.key)?;
     message_starts::business_id_is_free(p, instance)?;
     deletions::instance_ended(p, instance)?;
+    super::erasures::instance_ended(p, instance.key)?;
     calls::ended(p, instance, variables)
 }

@@ -19,6 +19,7 @@ pub(crate) mod deletions;
 pub(crate) mod deployments;
 pub(crate) mod distribution;
 pub(crate) mod endless_loops;
+pub(crate) mod erasures;
 pub(crate) mod errors;
 pub(crate) mod escalations;
 pub(crate) mod event_sub_processes;

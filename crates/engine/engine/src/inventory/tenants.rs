@@ -40,9 +40,10 @@ pub(super) fn of(
         Of::UserTask(it) => instance(it.process_instance_key),
         Of::ProcessMessageSubscription(it) => instance(it.process_instance_key),
         Of::ConditionalSubscription(it) => instance(it.element_instance_key),
-        Of::GlobalListener(_) | Of::BatchOperationCreation(_) | Of::BatchOperationChunk(_) => {
-            Ok(Some(Tenant::default()))
-        }
+        Of::Facts(_)
+        | Of::GlobalListener(_)
+        | Of::BatchOperationCreation(_)
+        | Of::BatchOperationChunk(_) => Ok(Some(Tenant::default())),
         other => unreachable!("{} has no rule for its tenant", other.value_type().name()),
     }
 }

@@ -56,6 +56,9 @@ pub struct PastInstance {
     /// If set, nothing is restored: the partition only reports a conflict with this claim.
     #[prost(message, optional, tag = "7")]
     pub(crate) probe: Option<Claim>,
+    /// Whether it comes back even if its history was deleted.
+    #[prost(bool, tag = "8")]
+    pub restores_erased: bool,
 }
 
 /// The identifiers that only one active instance of a process may have.

@@ -177,6 +177,7 @@ pub(crate) fn command_for(
                 resource_key: item.0,
                 is_decision: kind == BatchOperationType::DeleteDecisionInstance,
                 is_definition: false,
+                is_repeated: false,
                 dependents: None,
             };
             Command::new(item, HistoryDeletionIntent::Delete, value)

@@ -11,6 +11,7 @@ use skep_protocol::values::{DOCUMENT_TRANSFER_BYTES, StoredDocument};
 use skep_protocol::{Command, DocumentIntent, Intent, Key, RecordValue, Rejection, Response};
 use skep_state::Read;
 
+use crate::behaviours::erasures;
 use crate::due::Due;
 use crate::limits::{DOCUMENT_PIECES_REMOVED_MAX, DOCUMENT_UPLOAD_IDLE_MS, EXPIRE_DOCUMENTS_MAX};
 use crate::processing::{Processing, Result};
@@ -211,6 +212,7 @@ fn delete(p: &mut Processing, wanted: &StoredDocument) -> Result<Answer> {
             documents::put_tombstone(p.txn, document);
         }
         discard(p, document)?;
+        erasures::record_document(p, &document.upload_id)?;
     }
     Ok(Ok(wanted.for_record()))
 }

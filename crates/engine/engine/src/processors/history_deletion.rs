@@ -1,12 +1,12 @@
-//! HISTORY_DELETION: removes an ended instance from what can be searched. The engine itself has
-//! nothing of it any more; the index acts on the event.
+//! HISTORY_DELETION: removes an ended instance from what can be searched. The index acts on the
+//! event; the engine only records the erasure.
 
 use std::collections::BTreeMap;
 
 use skep_protocol::values::{Dependents, HistoryDeletion};
 use skep_protocol::{Command, HistoryDeletionIntent, Key, PartitionId, RecordValue, Rejection};
 
-use crate::behaviours::channel;
+use crate::behaviours::{channel, erasures};
 use crate::processing::{Processing, Result};
 
 /// Evaluates a HISTORY_DELETION command.
@@ -26,6 +26,9 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         );
         p.reject(command, Rejection::invalid_state(reason));
         return Ok(());
+    }
+    if !value.is_repeated {
+        erasures::record_history(p, value)?;
     }
     if !value.only_messages() {
         p.event(key, HistoryDeletionIntent::Deleted, value.clone());

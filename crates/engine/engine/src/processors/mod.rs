@@ -16,6 +16,7 @@ pub(crate) mod decision_evaluation;
 pub(crate) mod deployment;
 pub(crate) mod document;
 pub(crate) mod expression;
+pub(crate) mod facts;
 pub(crate) mod global_listener;
 pub(crate) mod history_deletion;
 pub(crate) mod identity;

@@ -57,6 +57,7 @@ pub(crate) fn delete_history(
         resource_key: definition.0,
         is_decision: kind == BatchOperationType::DeleteDecisionInstance,
         is_definition: true,
+        is_repeated: false,
         dependents: None,
     };
     let creation = BatchOperationCreation {

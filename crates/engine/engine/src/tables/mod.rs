@@ -24,7 +24,9 @@ pub(crate) mod distributions;
 pub mod documents;
 pub(crate) mod draining_processes;
 pub mod element_instances;
+pub(crate) mod erasures;
 pub mod event_triggers;
+pub mod facts;
 pub(crate) mod forms;
 pub mod global_listeners;
 pub mod growth;
@@ -320,6 +322,16 @@ tables! {
         pub const WAITING_FOR_RESUMPTION: u8 = 95;
         /// Progress of the timer start events of superseded versions: (process id, times).
         pub const START_TIMER_PROGRESS: u8 = 151;
+        /// Deletions that survive a restore: (instance, time) or (upload).
+        pub const ERASURES: u8 = 153;
+        /// Process instances whose history a deletion has covered.
+        pub const ERASED_INSTANCES: u8 = 154;
+        /// Deletions that wait for the end of a restored process instance.
+        pub const PENDING_ERASURES: u8 = 155;
+        /// Restores and logs whose facts have been merged.
+        pub const FACT_SOURCES: u8 = 156;
+        /// The offset of the keys of audit entries.
+        pub const AUDIT_KEY_OFFSET: u8 = 157;
     }
 }
 

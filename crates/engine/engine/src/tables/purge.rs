@@ -12,7 +12,7 @@ use crate::limits::{PURGE_BYTES_MAX, PURGE_KEYS_MAX};
 
 /// Keys are never reused, so a late request of one test cannot affect the next. The other tables
 /// hold agreements with other partitions and with the backup store.
-const KEPT: [u8; 8] = [
+const KEPT: [u8; 10] = [
     prefix::KEYS,
     prefix::CHANNELS,
     prefix::OUTBOX,
@@ -21,6 +21,8 @@ const KEPT: [u8; 8] = [
     prefix::GROWTH,
     prefix::PURGE,
     prefix::IDENTITY_HEAD,
+    prefix::FACT_SOURCES,
+    prefix::AUDIT_KEY_OFFSET,
 ];
 
 /// The latest purge of this partition.

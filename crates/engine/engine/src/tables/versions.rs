@@ -2,8 +2,9 @@
 //! each id, and the key of every version.
 //!
 //! **Invariants**
-//! - The versions of an id are 1, 2, 3 …; a number is never assigned twice, even after deletions.
-//!   Only a deployment partition that has lost state does so; see [`Versions::is_reassigned`].
+//! - The versions of an id are 1, 2, 3 …; a number is never assigned twice, even after deletions
+//!   or restores. Only a deployment partition that has lost state does so; see
+//!   [`Versions::is_reassigned`].
 //! - The latest version is the highest existing one.
 
 use prost::Message;
@@ -11,7 +12,7 @@ use skep_protocol::{Key, Tenant};
 use skep_state::{Read, StateError, TableKey, Txn};
 
 use super::channels::channel_loss;
-use super::{delete, insert, put, read, tenant_key};
+use super::{decode, delete, insert, put, read, tenant_key};
 
 /// A version of an id.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
@@ -41,6 +42,23 @@ struct Latest {
     /// The highest assigned number, if it is not the latest version's.
     #[prost(int32, tag = "3")]
     given: i32,
+}
+
+/// The highest assigned number in a pair of a table of latest versions.
+pub(super) fn highest(key: &[u8], value: &[u8]) -> Result<i32, StateError> {
+    let latest: Latest = decode(key, value)?;
+    Ok(latest.version.max(latest.given))
+}
+
+/// Counts the numbers up to `highest` as assigned, for a key of such a table.
+pub(super) fn reserve_at(txn: &mut dyn Txn, key: &[u8], highest: i32) -> Result<(), StateError> {
+    let stored = txn.peek(key)?.map(|value| decode(key, &value));
+    let mut latest: Latest = stored.transpose()?.unwrap_or_default();
+    if highest > latest.version.max(latest.given) {
+        latest.given = highest;
+        txn.put(key, latest.encode_to_vec());
+    }
+    Ok(())
 }
 
 /// A pair of tables.
@@ -168,13 +186,7 @@ impl Versions {
         id: &str,
         highest: i32,
     ) -> Result<(), StateError> {
-        let key = self.latest_key(tenant, id);
-        let mut latest: Latest = read(txn, &key)?.unwrap_or_default();
-        if highest > latest.version.max(latest.given) {
-            latest.given = highest;
-            put(txn, &key, &latest);
-        }
-        Ok(())
+        reserve_at(txn, self.latest_key(tenant, id).as_bytes(), highest)
     }
 
     /// Removes a version. If it was the latest, the previous one becomes the latest. Returns

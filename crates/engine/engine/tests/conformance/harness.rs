@@ -547,6 +547,8 @@ impl Harness {
             prefix::SIGNAL_SUBSCRIPTIONS_BY_OWNER,
             prefix::CONDITIONAL_START_EVENTS,
             prefix::RETURNED_INSTANCES,
+            prefix::ERASURES,
+            prefix::ERASED_INSTANCES,
             prefix::PLAIN_RESOURCES,
             prefix::LATEST_PLAIN_RESOURCES,
             prefix::PLAIN_RESOURCE_VERSIONS,

@@ -28,7 +28,7 @@ mod user_task;
 mod variable;
 mod writer;
 
-use skep_protocol::{Key, RecordValue, Rejection, TimelineName};
+use skep_protocol::{ActorKind, Key, Record, RecordValue, Rejection, TimelineName};
 
 use crate::Exported;
 use writer::Object;
@@ -64,7 +64,7 @@ pub(crate) fn put_record(
             .number("partitionId", exported.partition.0)
             .number("timeline", timeline.number)
             .text("timelineId", &format!("{:016x}", timeline.id))
-            .object("authorizations", |_| {})
+            .object("authorizations", |claims| put_actor(claims, record))
             .number("operationReference", record.operation_reference.0)
             .number("batchOperationReference", -1)
             .document("agent", "null")
@@ -76,6 +76,17 @@ pub(crate) fn put_record(
                 unrecorded::put(object, record.intent.value_type());
             });
     });
+}
+
+/// Names the sender of a command by Zeebe's claims.
+fn put_actor(claims: &mut Object<'_>, record: &Record) {
+    if let Some(actor) = record.actor.as_ref().filter(|actor| !actor.id.is_empty()) {
+        let claim = match actor.kind {
+            ActorKind::User => "authorized_username",
+            ActorKind::Client => "authorized_client_id",
+        };
+        claims.text(claim, &actor.id);
+    }
 }
 
 // Writes a record's value. A list of all value types, which may be long.
@@ -108,6 +119,8 @@ fn put_value(object: &mut Object<'_>, value: &RecordValue, key: Key) {
         | RecordValue::Authorization(value) => identity::entry(object, value),
         RecordValue::Purge(value) => operations::purge(object, value),
         RecordValue::Settings(value) => operations::settings(object, value),
+        RecordValue::Facts(value) => operations::facts(object, value),
+        RecordValue::AuditEntry(value) => operations::audit_entry(object, value),
         RecordValue::Scale(value) => operations::scale(object, value),
         RecordValue::TimerUpdate(value) => operations::timer_update(object, value),
         RecordValue::RetryBackoff(value) => operations::retry_backoff(object, value),

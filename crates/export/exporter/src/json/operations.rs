@@ -1,7 +1,7 @@
 //! Values of commands that operators send.
 
 use skep_protocol::values::{
-    ActivateInstruction, Checkpoint, Clock, MappingInstruction, MoveInstruction,
+    ActivateInstruction, AuditEntry, Checkpoint, Clock, Facts, MappingInstruction, MoveInstruction,
     ProcessInstanceMigration, ProcessInstanceModification, Purge, ResourceDeletion, RetryBackoff,
     Scale, Settings, TimerUpdate, VariableInstruction,
 };
@@ -166,6 +166,17 @@ pub(super) fn timer_update(object: &mut Object<'_>, value: &TimerUpdate) {
         .optional("processDefinitionKey", timer.process_definition_key)
         .text("targetElementId", &timer.target_element_id)
         .tenant();
+}
+
+pub(super) fn facts(object: &mut Object<'_>, value: &Facts) {
+    let source = value.source.clone().unwrap_or_default();
+    object
+        .text("source", &source.id)
+        .number("sourcePosition", source.position);
+}
+
+pub(super) fn audit_entry(object: &mut Object<'_>, value: &AuditEntry) {
+    object.document("entry", &value.fields);
 }
 
 pub(super) fn settings(object: &mut Object<'_>, value: &Settings) {

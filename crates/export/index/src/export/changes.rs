@@ -114,7 +114,8 @@ impl Changes {
             } else {
                 NULL
             };
-            let places = self.find(entity, since.0, key, rows_left)?;
+            let stamp = entity.stamp().expect("exported rows have a position");
+            let places = self.find((entity, stamp), since.0, key, rows_left)?;
             let table = self.read(entity, &places, bytes_left)?;
             let Some(key) = table.rows().last().map(RowRef::key) else {
                 continue;
@@ -132,15 +133,20 @@ impl Changes {
         Ok((batch, None))
     }
 
+    /// The next rows of an entity after a key, whenever they were changed.
+    pub(super) fn rows_after(&self, entity: Entity, key: i64) -> Result<RowTable, IndexError> {
+        let places = self.find((entity, Column::KEY), -1, key, EXPORTED_ROWS)?;
+        self.read(entity, &places, EXPORTED_BYTES)
+    }
+
     /// The changed rows with the least keys above `after`, in order.
     fn find(
         &self,
-        entity: Entity,
+        (entity, stamp): (Entity, Column),
         since: i64,
         after: i64,
         limit: usize,
     ) -> Result<Vec<(i64, Place<'_>)>, IndexError> {
-        let stamp = entity.stamp().expect("exported rows have a position");
         let is_changed = |position: i64| position.max(0) > since;
         let rows = self.snapshot.tables[entity as usize].rows_touched_after(since);
         let rows = rows.filter(|cells| cells[0] > after && is_changed(cells[stamp.index()]));

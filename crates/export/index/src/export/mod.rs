@@ -1,5 +1,6 @@
 //! Replicates rows to a database: `docs/internals/row-export.md`.
 
+mod audit;
 mod changes;
 mod hold;
 mod pass;

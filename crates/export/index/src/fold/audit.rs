@@ -6,6 +6,8 @@
 //! that were refused since nothing like that exists have no line, and neither have messages and
 //! signals.
 
+mod entries;
+mod variables;
 mod waits;
 
 use std::borrow::Cow;
@@ -13,7 +15,7 @@ use std::borrow::Cow;
 use skep_protocol::values::{IdentityEntry, IdentityKind};
 use skep_protocol::{
     BatchOperationLifecycleManagementIntent as Lifecycle, DeploymentIntent, IncidentIntent, Intent,
-    JobIntent, Key, Need, ProcessInstanceCreationIntent, ProcessInstanceIntent,
+    JobIntent, Key, Need, Position, ProcessInstanceCreationIntent, ProcessInstanceIntent,
     ProcessInstanceMigrationIntent, ProcessInstanceModificationIntent, Record, RecordType,
     RecordValue, RejectionType, ResourceDeletionIntent, RetryBackoffIntent, Tenant, UserTaskIntent,
     VariableDocumentIntent,
@@ -118,6 +120,8 @@ const fn of_intent(intent: Intent) -> Option<Operation> {
 pub(super) const fn needs_event(intent: Intent) -> Need {
     match intent {
         Intent::ProcessInstanceCreation(ProcessInstanceCreationIntent::Created)
+        | Intent::Facts(_)
+        | Intent::AuditEntry(_)
         | Intent::User(_)
         | Intent::Group(_)
         | Intent::Role(_)
@@ -183,16 +187,21 @@ pub(super) fn record(fold: &mut Fold) -> Result<()> {
         add_identity_change(fold, entry);
         return Ok(());
     }
+    match &record.value {
+        RecordValue::AuditEntry(entry) => return entries::add(fold, entry),
+        RecordValue::Facts(facts) => fold.rows.audit_key_offset = facts.audit_key_offset,
+        _ => {}
+    }
     let Some(operation) = of_intent(record.intent) else {
         return Ok(());
     };
-    let Some(line) = fold.row_key() else {
+    let Some(line) = entry_key(fold, fold.exported.position) else {
         return Ok(());
     };
     match (record.record_type, &record.rejection) {
         (RecordType::CommandRejection, Some(rejection)) => {
             let has_line = needs_command(record.intent) != Need::Nothing;
-            let begun = row_key(fold.exported.partition, record.source_position);
+            let begun = entry_key(fold, record.source_position);
             let is_counted = rejection.rejection_type == RejectionType::InvalidState;
             match (begun.filter(|_| has_line), is_counted) {
                 (Some(begun), false) => fold.rows.delete(Entity::AuditLog, begun),
@@ -210,6 +219,21 @@ pub(super) fn record(fold: &mut Fold) -> Result<()> {
     }
 }
 
+/// The key of the entry for the record at a position.
+fn entry_key(fold: &Fold, position: Position) -> Option<i64> {
+    Some(row_key(fold.exported.partition, position)? + fold.rows.audit_key_offset)
+}
+
+/// Adds an entry with the time and position of the current record.
+fn insert<'a>(fold: &'a mut Fold, key: i64) -> Row<'a> {
+    let (time, position) = (fold.time(), fold.exported.position.0);
+    let mut row = fold.rows.insert(Entity::AuditLog, key);
+    row.set(Column::Timestamp, time)
+        .set(Column::Position, position)
+        .set(Column::ActorType, UNKNOWN_ACTOR);
+    row
+}
+
 /// Whether a client's command has led to an event, and not the work of the engine or of another
 /// partition.
 fn is_of_client(fold: &Fold, record: &Record) -> bool {
@@ -223,7 +247,7 @@ fn is_of_client(fold: &Fold, record: &Record) -> bool {
         RecordValue::Job(job) if record.intent == JobIntent::Updated.into() => job.skips_back_off(),
         RecordValue::ResourceDeletion(deletion) => !deletion.is_distributed,
         RecordValue::ProcessInstanceCreation(creation) => !creation.is_by_event(record.key),
-        RecordValue::HistoryDeletion(deletion) => !deletion.is_definition,
+        RecordValue::HistoryDeletion(deletion) => !(deletion.is_definition || deletion.is_repeated),
         RecordValue::DecisionEvaluation(evaluation) => evaluation.process_instance_key <= 0,
         RecordValue::ProcessInstance(_) | RecordValue::Incident(_) => false,
         // The assignee of the model, and the variables of a task, which have a line of their own.
@@ -246,15 +270,12 @@ fn add(fold: &mut Fold, line: i64, operation: Operation, result: i64) -> Result<
         Some(key) => Some(fold.definition(key)?),
         None => None,
     };
-    let time = fold.time();
     let tenant = tenant_of(fold, record, &about)?;
-    let mut row = fold.rows.insert(Entity::AuditLog, line);
+    let mut row = insert(fold, line);
     row.set(Column::EntityKey, about.key)
         .set(Column::EntityType, operation.entity)
         .set(Column::OperationType, operation.operation)
         .set(Column::Category, operation.category)
-        .set(Column::Timestamp, time)
-        .set(Column::ActorType, UNKNOWN_ACTOR)
         .set(Column::Result, result);
     set_or_clear(&mut row, Column::TenantId, &tenant);
     let keys = [
@@ -293,10 +314,13 @@ fn add(fold: &mut Fold, line: i64, operation: Operation, result: i64) -> Result<
 /// Adds a line without a tenant. A member or an owner is its related entity.
 fn add_identity_change(fold: &mut Fold, entry: &IdentityEntry) {
     let entity_type = |kind: IdentityKind| enums::index_of(enums::AUDIT_ENTITY_TYPE, kind.name());
-    let (Some(line), Some(entity)) = (fold.row_key(), entity_type(entry.kind())) else {
+    let (Some(line), Some(entity)) = (
+        entry_key(fold, fold.exported.position),
+        entity_type(entry.kind()),
+    ) else {
         return;
     };
-    let (record, time) = (fold.exported.record, fold.time());
+    let record = fold.exported.record;
     let operation = match record.intent.name() {
         "CREATED" => "CREATE",
         "DELETED" => "DELETE",
@@ -309,7 +333,7 @@ fn add_identity_change(fold: &mut Fold, entry: &IdentityEntry) {
         IdentityKind::Authorization => format!("{entry}: {}", permissions.join(", ")),
         _ => entry.id.clone(),
     };
-    let mut row = fold.rows.insert(Entity::AuditLog, line);
+    let mut row = insert(fold, line);
     row.set(Column::EntityKey, record.key.0)
         .set(Column::EntityType, entity)
         .set(
@@ -320,8 +344,6 @@ fn add_identity_change(fold: &mut Fold, entry: &IdentityEntry) {
             Column::Category,
             const { choice(enums::AUDIT_CATEGORY, "ADMIN") },
         )
-        .set(Column::Timestamp, time)
-        .set(Column::ActorType, UNKNOWN_ACTOR)
         .set(Column::Result, SUCCESS)
         .set_text(Column::EntityDescription, &description);
     if let Some(related) = entity_type(entry.owner_kind()) {
@@ -454,6 +476,7 @@ fn about<'r>(fold: &mut Fold<'_, 'r>, record: &'r Record) -> Result<About<'r>> {
             about.key = value.scope_key;
             about.process_instance = Some(fold.process_instance_of(value.scope_key)?);
             about.element_instance = Some(value.scope_key);
+            about.description = variables::names(&value.variables).into();
         }
         RecordValue::Job(value) => {
             about.process_instance = Some(value.process_instance_key);
@@ -461,10 +484,15 @@ fn about<'r>(fold: &mut Fold<'_, 'r>, record: &'r Record) -> Result<About<'r>> {
             about.job = Some(key);
             if record.intent == JobIntent::Updated.into() {
                 about.description = "Retry back-off skipped".into();
+            } else if record.intent == JobIntent::Completed.into() {
+                about.description = variables::names(&value.variables).into();
             }
         }
         RecordValue::UserTask(value) => {
             about.form = Some(value.form_key);
+            if record.intent == UserTaskIntent::Completed.into() {
+                about.description = variables::names(&value.variables).into();
+            }
             about.process_instance = Some(value.process_instance_key);
             about.element_instance = Some(value.element_instance_key);
         }
@@ -501,11 +529,9 @@ fn batch_type(fold: &mut Fold, operation: i64) -> Result<Option<i64>> {
 /// Names the batch operation and its actor in the entry of an item's command. That entry was written between the
 /// command to execute the item and the current record, which ends it.
 pub(super) fn attribute_to_batch(fold: &mut Fold, item: i64, kind: i64) -> Result<()> {
-    let first = row_key(
-        fold.exported.partition,
-        fold.exported.record.source_position,
-    );
-    let (Some(first), Some(end), operation) = (first, fold.row_key(), fold.key()) else {
+    let first = entry_key(fold, fold.exported.record.source_position);
+    let end = entry_key(fold, fold.exported.position);
+    let (Some(first), Some(end), operation) = (first, end, fold.key()) else {
         return Ok(());
     };
     let actor = fold

@@ -108,6 +108,28 @@ fn audit_entries_stay_as_long_as_their_instance() {
 }
 
 #[test]
+fn audit_entries_can_outlast_history() {
+    let settings = Settings {
+        retention: Retention {
+            age: Duration::from_hours(10),
+            ..Retention::default()
+        },
+        audit_extension: Duration::from_hours(20),
+        ..Settings::default()
+    };
+    let (_directory, mut storage) = new(settings);
+    storage.change(|rows| {
+        rows.insert(Entity::AuditLog, 1)
+            .set(AuditLogColumn::Timestamp, HOUR);
+    });
+    storage.flush().unwrap();
+    for (now, expected) in [(30, &[1][..]), (32, &[])] {
+        expire(&storage.shared, now * HOUR).unwrap();
+        assert_eq!(left(&storage, Entity::AuditLog), expected);
+    }
+}
+
+#[test]
 fn the_oldest_go_when_files_are_too_large() {
     let bytes = 90_000;
     let retention = Retention {

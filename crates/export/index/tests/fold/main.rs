@@ -27,6 +27,7 @@ mod workers;
 mod backfill;
 mod batches;
 mod costs;
+mod facts;
 mod instances;
 mod random;
 mod resources;

@@ -248,6 +248,7 @@ fn a_client_s_evaluation_is_audited_and_may_fail() {
         resource_key: row["decisionEvaluationKey"].as_i64().unwrap(),
         is_decision: true,
         is_definition: false,
+        is_repeated: false,
         dependents: None,
     };
     let command = Command::new(Key::NONE, HistoryDeletionIntent::Delete, deletion);

@@ -84,6 +84,9 @@ entity! {
         EntityDescription = Field::text("entityDescription").or_null().by(Text),
         InboundChannelType = Field::text("inboundChannelType").or_null().by(Text).sorted(),
         InboundChannelToolName = Field::text("inboundChannelToolName").or_null().by(Text).sorted(),
+        Action = Field::text("action").or_null().by(Text),
+        AbandonedTimeline = Field::number("abandonedTimeline").or_null().by(Ordered),
+        Position = Field::number("position").or_null().hidden(),
     }
 }
 

@@ -12,6 +12,7 @@ use skep_protocol::access::IdSet;
 use skep_recovery::identity::{Identity, Keeper};
 use skep_recovery::in_place::Participation;
 
+use super::facts::OwnPartitions;
 use crate::BrokerError;
 
 /// Reads what the last restore has kept.
@@ -31,7 +32,12 @@ pub fn open(config: &BrokerConfig, router: &Arc<Router>) -> Result<Arc<Keeper>, 
             None => IdSet::NONE,
         },
     });
-    let keeper = Keeper::open(config, Box::new(identity)).map(Arc::new);
+    let keeper = Keeper::open(
+        config,
+        Box::new(identity),
+        Some(Box::new(OwnPartitions(router.clone()))),
+    )
+    .map(Arc::new);
     keeper.map_err(unreadable)
 }
 

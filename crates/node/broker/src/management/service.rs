@@ -23,6 +23,7 @@ use skep_ownership::Request;
 use skep_protocol::node_message::{NodeAnswer, NodeRequest};
 use skep_protocol::{Fence, PartitionId};
 use skep_recovery::checks::Checks;
+use skep_recovery::in_place::Options;
 use skep_recovery::planning::preview;
 use skep_rest::change_clock;
 use skep_system::clock::now_ms;
@@ -78,9 +79,12 @@ impl AdminService {
         Some(admin_of(&self.node.router, member, self.assess_timeout))
     }
 
-    /// A cluster that waits with no data has no identity to keep.
-    fn restores_identity(&self, is_requested: bool) -> bool {
-        is_requested || self.node.membership.awaits_decision()
+    fn restore_options(&self, restore_identity: bool, restore_erased: bool) -> Options {
+        Options {
+            restore_identity,
+            restore_erased,
+            is_empty: self.node.membership.awaits_decision(),
+        }
     }
 
     /// Archives recent work first, or a restore to a time would stop before it. If that fails, the
@@ -306,13 +310,16 @@ impl Service for AdminService {
             .in_place
             .check(
                 request.target.clone(),
-                self.restores_identity(request.restore_identity),
+                self.restore_options(request.restore_identity, request.restore_erased),
             )
             .await?;
         // The store does not know of work that has not reached it.
         let status = self.node.metrics.kept.recovery().filter(|_| is_stored);
         check.notes.extend(status.and_then(|status| status.problem));
         super::dropped_work::add(&self.node, &request.target, &mut check).await;
+        if let Some(dropped) = check.dropped.as_mut().filter(|_| !request.restore_erased) {
+            dropped.erased_instance_keys.clear();
+        }
         Ok(check)
     }
 
@@ -322,7 +329,7 @@ impl Service for AdminService {
             .in_place
             .begin_to_lead(
                 request.target,
-                self.restores_identity(request.restore_identity),
+                self.restore_options(request.restore_identity, request.restore_erased),
             )
             .await
     }

@@ -9,10 +9,13 @@ use skep_auth::{
 use skep_config::{AuthenticationConfig, OidcConfig, UserConfig};
 use skep_tls::IpNet;
 
+use crate::audit::AuditQueue;
+
 /// Authenticates the clients of the gateway, or operators.
 pub async fn authenticator(
     config: Option<&AuthenticationConfig>,
     proxies: &[IpNet],
+    audit: &Arc<AuditQueue>,
 ) -> Result<Option<Arc<Authenticator>>, AuthError> {
     let authenticator = match config {
         None => return Ok(None),
@@ -27,6 +30,8 @@ pub async fn authenticator(
             Authenticator::oidc(options(oidc.clone())).await?
         }
     };
+    let audit = Arc::clone(audit);
+    let authenticator = authenticator.reporting(move |failure| audit.failed_sign_in(failure));
     Ok(Some(Arc::new(authenticator.behind(proxies))))
 }
 

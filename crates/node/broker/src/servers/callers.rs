@@ -2,7 +2,7 @@
 
 use futures::future::BoxFuture;
 use skep_gateway::{Client, GatewayConfig};
-use skep_management::{Api, Callers, HeaderMap, Required};
+use skep_management::{Api, Callers, Checked, HeaderMap, Required};
 use skep_rest::PermissionCheck;
 
 /// Lets the management API admit the callers of a gateway.
@@ -15,11 +15,7 @@ pub fn admit(api: &Api, gateway: &GatewayConfig) {
 struct OfGateway(PermissionCheck);
 
 impl Callers for OfGateway {
-    fn check<'a>(
-        &'a self,
-        headers: &'a HeaderMap,
-        required: Required,
-    ) -> BoxFuture<'a, Result<(), (u16, String)>> {
+    fn check<'a>(&'a self, headers: &'a HeaderMap, required: Required) -> BoxFuture<'a, Checked> {
         let Required {
             resource_type,
             permission,

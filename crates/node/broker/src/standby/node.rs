@@ -66,6 +66,7 @@ impl Standby {
         let keeper = Arc::new(Keeper::open(
             &self.config,
             Box::new(Arc::clone(&self.data)),
+            None,
         )?);
         let following = async {
             let identity = self.data.follow_identity(&self.follower);

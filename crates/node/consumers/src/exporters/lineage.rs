@@ -60,6 +60,8 @@ pub struct StoreLineage {
     pub log: Arc<Subscription>,
     /// Whether the archive was found to be that of this log.
     pub is_verified: AtomicBool,
+    /// The log whose archive is read instead of the partition's own.
+    pub(crate) other_log: OnceLock<String>,
 }
 
 /// Runs a question as a task, so that a runtime that stops meanwhile only cancels it.
@@ -145,6 +147,9 @@ impl StoreLineage {
     /// The archive, for reading records. An older copy of a data directory may keep the key of its
     /// log, under which the abandoned history is archived, so the two are compared first.
     pub fn ancestry(&self) -> Result<Ancestry, String> {
+        if let Some(log) = self.other_log.get() {
+            return self.archive_of(log, self.partition);
+        }
         if let Some(store) = self.store.clone()
             && !self.is_verified.load(Ordering::Relaxed)
         {

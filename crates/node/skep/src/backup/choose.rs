@@ -100,7 +100,7 @@ async fn restore(
         output: Output::default(),
     };
     let cluster = Cluster::new(source.target, arguments).await?;
-    match cluster.restore(&point, false).await? {
+    match cluster.restore(&point, Default::default()).await? {
         true => api.take_over().await,
         false => Ok(()),
     }

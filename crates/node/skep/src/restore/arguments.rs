@@ -45,10 +45,8 @@ pub enum Verb {
     Cluster {
         #[command(flatten)]
         point: PointArguments,
-        /// Also go back to the users, passwords and rights of that data, instead of keeping the
-        /// current ones
-        #[arg(long)]
-        restore_identity: bool,
+        #[command(flatten)]
+        facts: FactArguments,
         #[command(flatten)]
         cluster: ClusterArguments,
     },
@@ -57,10 +55,8 @@ pub enum Verb {
         /// Id of the restore to undo
         #[arg(default_value = "latest")]
         restore: String,
-        /// Also go back to the users, passwords and rights of that data, instead of keeping the
-        /// current ones
-        #[arg(long)]
-        restore_identity: bool,
+        #[command(flatten)]
+        facts: FactArguments,
         #[command(flatten)]
         cluster: ClusterArguments,
     },
@@ -74,6 +70,19 @@ pub enum Verb {
     },
     /// Restore ended process instances into the running cluster.
     Instances(InstancesArguments),
+}
+
+/// What an in-place restore takes back although it is otherwise kept.
+#[derive(Debug, Default, Clone, Copy, Args)]
+pub struct FactArguments {
+    /// Also go back to the users, passwords and rights of that data, instead of keeping the
+    /// current ones
+    #[arg(long)]
+    pub restore_identity: bool,
+    /// Also bring back the history and documents that were deleted since, instead of deleting them
+    /// again
+    #[arg(long)]
+    pub restore_erased: bool,
 }
 
 /// The restore point.
@@ -131,6 +140,10 @@ pub struct OfflineArguments {
     /// newest ones in the store; variable ZEEBE_RESTORE_IDENTITY
     #[arg(long)]
     pub restore_identity: bool,
+    /// Also bring back the history and documents that were deleted after the restore point, instead
+    /// of deleting them again; variable ZEEBE_RESTORE_ERASED
+    #[arg(long)]
+    pub restore_erased: bool,
     /// Print what would be done and count the work that it would drop, but change nothing
     #[arg(long)]
     pub dry_run: bool,

@@ -18,7 +18,7 @@ use crate::backup::reference::BackupReference;
 use crate::failure::{Code, Failure};
 use crate::interrupt::Interrupts;
 use crate::management::{Management, refused};
-use crate::restore::arguments::{ClusterArguments, PointArguments};
+use crate::restore::arguments::{ClusterArguments, FactArguments, PointArguments};
 use crate::restore::choice::RestoreChoice;
 use crate::{consent, text};
 
@@ -82,20 +82,20 @@ impl Cluster {
     pub async fn restore(
         &self,
         point: &PointArguments,
-        restore_identity: bool,
+        facts: FactArguments,
     ) -> Result<bool, Failure> {
         let mut wanted = match point.choice()? {
             RestoreChoice::Newest => json!({"to": "now"}),
             RestoreChoice::At { time, .. } => json!({"to": time.to_string()}),
             RestoreChoice::Backup(BackupReference::Id(id)) => json!({"backupId": id}),
             RestoreChoice::Backup(BackupReference::Latest) => {
-                json!({"backupId": self.latest(restore_identity).await?})
+                json!({"backupId": self.latest(facts.restore_identity).await?})
             }
         };
         if let Some(timeline) = point.timeline {
             wanted["timeline"] = timeline.into();
         }
-        self.switch(wanted, restore_identity).await
+        self.switch(wanted, facts).await
     }
 
     async fn latest(&self, restore_identity: bool) -> Result<BackupId, Failure> {
@@ -121,15 +121,16 @@ impl Cluster {
     }
 
     /// Undoes an in-place restore.
-    pub async fn undo(&self, id: &str, restore_identity: bool) -> Result<(), Failure> {
-        self.switch(json!({ "undo": id }), restore_identity)
-            .await
-            .map(drop)
+    pub async fn undo(&self, id: &str, facts: FactArguments) -> Result<(), Failure> {
+        self.switch(json!({ "undo": id }), facts).await.map(drop)
     }
 
-    async fn switch(&self, mut wanted: Value, restore_identity: bool) -> Result<bool, Failure> {
-        if restore_identity {
+    async fn switch(&self, mut wanted: Value, facts: FactArguments) -> Result<bool, Failure> {
+        if facts.restore_identity {
             wanted["restoreIdentity"] = true.into();
+        }
+        if facts.restore_erased {
+            wanted["restoreErased"] = true.into();
         }
         wanted["dryRun"] = true.into();
         let preview: RestoreCheck = self.call(Method::POST, RESTORE, Some(&wanted)).await?;
@@ -173,7 +174,7 @@ impl Cluster {
             ended = self.until_ended(id) => ended?,
             _ = interrupts.next() => return self.cancel(id).await.map(|()| false),
         };
-        let undo = match restore_identity {
+        let undo = match facts.restore_identity {
             true => "skep restore undo --restore-identity",
             false => "skep restore undo",
         };

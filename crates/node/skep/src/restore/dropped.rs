@@ -13,7 +13,24 @@ pub const NOTHING_ARCHIVED: &str = "The log archive has no work after the restor
 
 /// The table, and what follows from it.
 pub fn text(dropped: &Dropped) -> String {
-    let mut text = match (dropped.work.is_empty(), dropped.is_incomplete) {
+    work(dropped) + &erased(dropped)
+}
+
+fn erased(dropped: &Dropped) -> String {
+    let keys = dropped.erased_instance_keys.iter();
+    let count = counted(keys.len() as u64, "erased instance");
+    let keys = match keys.len() {
+        0 => return String::new(),
+        1..=COMMAND_KEYS_MAX => Vec::from_iter(keys.map(|key| key.0.to_string())).join(" "),
+        _ => "KEY...   (--json has them as erasedInstanceKeys)".to_owned(),
+    };
+    format!(
+        "The restore brings back the data of {count}. Afterwards, delete those that must stay erased:\n  skep instances delete {keys}\n"
+    )
+}
+
+fn work(dropped: &Dropped) -> String {
+    let text = match (dropped.work.is_empty(), dropped.is_incomplete) {
         (true, _) if dropped.archived.is_some() => return format!("{NOTHING_ARCHIVED}\n"),
         (true, false) => return "Searches find no work after the restore point.\n".to_owned(),
         (_, false) => "This work is dropped:\n".to_owned(),
@@ -27,7 +44,6 @@ pub fn text(dropped: &Dropped) -> String {
         "USER TASKS",
         "MESSAGES",
         "DEPLOYMENTS",
-        "ERASURES",
     ];
     let mut rows = vec![head.map(str::to_owned).to_vec()];
     rows.extend(dropped.work.iter().map(row));
@@ -35,18 +51,7 @@ pub fn text(dropped: &Dropped) -> String {
         &mut rows,
         dropped.work.iter().map(|it| it.tenant_id.as_str()),
     );
-    text += &table(&rows);
-    let erased: u64 = dropped.work.iter().map(|it| it.erasures).sum();
-    let keys = dropped.erased_instance_keys.iter();
-    let keys = match keys.len() {
-        0 => return text,
-        1..=COMMAND_KEYS_MAX => Vec::from_iter(keys.map(|key| key.0.to_string())).join(" "),
-        _ => "KEY...   (--json has them as erasedInstanceKeys)".to_owned(),
-    };
-    text + &format!(
-        "The restore can bring back the data of {}. Delete it again afterwards:\n  skep instances delete {keys}\n",
-        counted(erased, "erased instance")
-    )
+    text + &table(&rows)
 }
 
 fn row(work: &DroppedWork) -> Vec<String> {
@@ -57,7 +62,6 @@ fn row(work: &DroppedWork) -> Vec<String> {
         work.completed_user_tasks,
         work.messages,
         work.deployments,
-        work.erasures,
     ];
     let mut row = vec![shown(work.process_definition_id.as_ref())];
     row.extend(numbers.map(|number| number.to_string()));

@@ -42,6 +42,9 @@ pub struct InstancesArguments {
     /// Bring them back even if they have come back before
     #[arg(long)]
     pub again: bool,
+    /// Restore them even if their history was deleted
+    #[arg(long)]
+    pub restore_erased: bool,
     /// Restore them even if the current timeline has started the same work again
     #[arg(long)]
     pub allow_duplicates: bool,
@@ -65,6 +68,7 @@ impl InstancesArguments {
         Selection {
             timeline: self.timeline,
             again: self.again,
+            restore_erased: self.restore_erased,
             allow_duplicates: self.allow_duplicates,
             with_inputs: self.with_inputs,
             ..selection

@@ -59,6 +59,9 @@ pub enum StandbyCommand {
         /// Take the users and rights of the restore point, instead of the newest ones
         #[arg(long)]
         restore_identity: bool,
+        /// Bring back the history and documents that were deleted after the restore point
+        #[arg(long)]
+        restore_erased: bool,
         #[command(flatten)]
         confirmation: Confirmation,
     },

@@ -49,9 +49,13 @@ pub async fn run(target: &Target, arguments: StandbyArguments) -> Result<(), Fai
             force,
             without_store,
             restore_identity,
+            restore_erased,
             confirmation,
         } => {
-            let body = json!({"to": to, "force": force, "withoutStore": without_store, "restoreIdentity": restore_identity});
+            let mut body = json!({"to": to, "force": force, "withoutStore": without_store, "restoreIdentity": restore_identity});
+            if restore_erased {
+                body["restoreErased"] = true.into();
+            }
             let plan = "This standby will be promoted to primary.";
             site.activate("/promote", body, plan, &confirmation).await
         }

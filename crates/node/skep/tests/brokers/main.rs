@@ -41,6 +41,7 @@ mod dry_runs;
 mod encrypted;
 mod engine_rules;
 mod exporter;
+mod facts;
 mod failover;
 mod feature_level;
 mod guides;

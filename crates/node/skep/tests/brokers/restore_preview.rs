@@ -60,8 +60,14 @@ fn preview_counts_work_and_names_erased_instances() {
     );
     let fields = ["startedInstances", "endedInstances", "completedJobs"];
     assert_eq!(fields.map(|field| &order[field]), [3, 2, 4], "{found}");
-    assert_eq!(found["erasedInstanceKeys"], json!([erased]));
-    let text = place.skep(&["restore", "cluster", "--backupId=1", "--dry-run"]);
+    assert_eq!(found["erasedInstanceKeys"], json!([]));
+    let text = place.skep(&[
+        "restore",
+        "cluster",
+        "--backupId=1",
+        "--restore-erased",
+        "--dry-run",
+    ]);
     assert!(
         text.contains(&format!("skep instances delete {erased}")),
         "{text}"

@@ -40,6 +40,7 @@ impl Class {
             | Intent::RetryBackoff(_)
             | Intent::Scale(_)
             | Intent::Settings(_)
+            | Intent::Facts(_)
             | Intent::Purge(_) => Class::Control,
             _ => Class::Finish,
         }

@@ -116,6 +116,7 @@ impl World {
         erase(&config.data.directory)?;
         let request = RestoreRequest {
             keeps_identity: false,
+            erased: skep_recovery::restore::Erased::Ignored,
             patience: std::time::Duration::ZERO,
             defers_history: self.incident.defers_history,
             layout: LayoutSource::InEffect,

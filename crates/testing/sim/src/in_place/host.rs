@@ -254,7 +254,7 @@ impl Disk for Process {
 
     fn prepare(
         &self,
-        selection: Selection,
+        (selection, _): (Selection, bool),
         id: String,
         _: Arc<Read>,
         _: Cancel,

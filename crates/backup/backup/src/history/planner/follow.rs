@@ -324,8 +324,7 @@ impl Planner<'_> {
 
     /// Whether a log has a completed backup.
     pub fn has_backup_of(&self, log: &str) -> bool {
-        let mut bases = self.recorded().bases.all.iter();
-        bases.any(|base| base.log.as_deref() == Some(log))
+        self.recorded().has_backup_of(log)
     }
 
     /// A partition that has begun another log beside the one that a cursor is in.

@@ -24,7 +24,7 @@ use crate::past::{PastElement, PastInstance};
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::{self, ElementState};
 use crate::tables::variables::Length;
-use crate::tables::{lists, processes, purge, returned};
+use crate::tables::{erasures, lists, processes, purge, returned};
 
 /// Why an instance does not come back.
 #[derive(Debug)]
@@ -67,6 +67,10 @@ pub(super) fn check(p: &mut Processing, past: &PastInstance) -> Result<Checked<V
     }
     if element_instances::get(p.txn, key)?.is_some() {
         return Ok(refuse(RejectionType::InvalidState, key, "it still runs"));
+    }
+    if !past.restores_erased && erasures::is_erased(p.txn, key)? {
+        let reason = "it was erased. If that was a mistake, add --restore-erased (restoreErased)";
+        return Ok(refuse(RejectionType::InvalidState, key, reason));
     }
     if let Some(returned) = returned::get(p.txn, key)?.filter(|_| !past.again) {
         let reason = format!(

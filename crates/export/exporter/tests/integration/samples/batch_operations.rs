@@ -62,6 +62,7 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         resource_key: 1,
         is_decision: true,
         is_definition: false,
+        is_repeated: false,
         dependents: None,
     };
     vec![

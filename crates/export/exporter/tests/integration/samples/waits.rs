@@ -1,4 +1,4 @@
-//! Timer updates, retry back-off policies, added partitions and recorded settings.
+//! Timer updates, retry back-off policies, added partitions, recorded settings and facts.
 
 use skep_protocol::values::*;
 use skep_protocol::*;
@@ -46,10 +46,24 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         resolves_group_names: Some(true),
         expression_steps_max: Some(10_000),
     };
+    let facts = Facts {
+        source: Some(FactSource {
+            id: text("3f9c"),
+            position: 70,
+        }),
+        audit_key_offset: 5,
+        ..Facts::default()
+    };
+    let entry = AuditEntry {
+        key: 0,
+        fields: text(r#"{"action":"TAKE_BACKUP","actorId":"ann"}"#),
+    };
     vec![
         (TimerUpdateIntent::Updated.into(), update.into()),
         (RetryBackoffIntent::Updated.into(), policy.into()),
         (ScaleIntent::Confirmed.into(), scale.into()),
         (SettingsIntent::Updated.into(), settings.into()),
+        (FactsIntent::Merged.into(), facts.into()),
+        (AuditEntryIntent::Created.into(), entry.into()),
     ]
 }

@@ -23,6 +23,9 @@ impl Site {
     pub(super) fn wanted(&self, request: &Promote) -> Reply<Wanted> {
         let invalid = |text: &str| RequestError::Invalid(text.to_owned());
         match request.to {
+            _ if request.without_store && request.restore_erased => Err(invalid(
+                "Without the store, later erasures are unknown and cannot be revoked: omit --restore-erased",
+            )),
             Some(_) if request.without_store => Err(invalid(
                 "Without the store, a standby can only be promoted with the data that it has: omit --to",
             )),
@@ -109,6 +112,7 @@ impl Site {
         self.progress("recording the promotion");
         let (mut timeline, owner) = self.timeline(Cause::Promotion, random_id(), point, members);
         timeline.kept_identity = self.keeps_identity(request).then(|| timeline.log.clone());
+        timeline.restores_erased = request.restore_erased;
         let known = recorded.history.all().len();
         let is_first =
             |now: &mut History| now.all().len() == known || Bug::LostPromotionRepeated.is_planted();

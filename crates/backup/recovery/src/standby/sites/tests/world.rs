@@ -28,6 +28,7 @@ pub const PROMOTE: Promote = Promote {
     force: false,
     without_store: false,
     restore_identity: false,
+    restore_erased: false,
 };
 
 pub async fn pass(seconds: u64) {

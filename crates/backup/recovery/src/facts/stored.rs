@@ -1,0 +1,122 @@
+//! Reads the facts of abandoned timelines from the backup store.
+
+use bytes::Bytes;
+use futures::{StreamExt, TryStreamExt, stream};
+use skep_backup::history::{Abandoned, Ancestry, Extent, History, Recorded};
+use skep_backup::{Look, PartitionManifest, RestoreError, RetryPolicy};
+use skep_blob::BlobRef;
+use skep_engine::tables::facts::FactSet;
+use skep_protocol::{LogEntry, PartitionId, Position, WriteOp};
+use tracing::warn;
+
+use super::FactSets;
+use crate::restore::journal::PARTITIONS_AT_ONCE;
+
+/// The facts that a new log lacks at its branch point. `history` has its timeline.
+pub(crate) async fn missing(
+    store: &BlobRef,
+    recorded: &Recorded,
+    (history, log): (&History, &str),
+    partitions: Vec<u32>,
+) -> Result<FactSets, RestoreError> {
+    let reads = partitions.into_iter().map(|partition| {
+        let own = Ancestry {
+            store: store.clone(),
+            history: history.clone(),
+            log: log.to_owned(),
+            partition: skep_backup::PartitionId(partition),
+        };
+        async move { Ok((partition, of_predecessors(own, recorded).await?)) }
+    });
+    let reads = Vec::from_iter(reads);
+    (stream::iter(reads)
+        .buffered(PARTITIONS_AT_ONCE)
+        .try_collect())
+    .await
+}
+
+async fn of_predecessors(own: Ancestry, recorded: &Recorded) -> Result<FactSet, RestoreError> {
+    let mut facts = FactSet::new(PartitionId(own.partition.0));
+    for other in own.predecessors() {
+        if let Some(abandoned) = own.abandoned(other).await? {
+            read(abandoned, recorded, &mut facts).await?;
+        }
+        // It had merged the facts of its own predecessors before it took a backup.
+        if recorded.has_backup_of(&other.log) {
+            break;
+        }
+    }
+    Ok(facts)
+}
+
+/// Adds the facts of abandoned work, and returns the position at which that ends.
+pub async fn read(
+    abandoned: Abandoned,
+    recorded: &Recorded,
+    facts: &mut FactSet,
+) -> Result<Position, RestoreError> {
+    let (partition, timeline) = (abandoned.archive.partition.0, abandoned.timeline);
+    let (mut after, retry) = (abandoned.after, RetryPolicy::default());
+    if let Some(manifest) = abandoned.newest_backup(recorded, &retry).await? {
+        let position = Position(manifest.identity.checkpoint_position.cast_signed());
+        match of_backup(&abandoned.archive.store, manifest, facts).await {
+            Ok(()) => after = position,
+            // That may be the reason for restoring an older one.
+            Err(error @ RestoreError::ChunkDamaged { .. }) => {
+                warn!(partition, timeline, %error, "erasures and versions are read from the log archive instead of the newest backup");
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    let visit = |entry: &Bytes| of_batch(entry, facts);
+    let Extent { end, has_gap } = abandoned.read(after, visit).await?;
+    if has_gap {
+        warn!(
+            partition,
+            timeline,
+            position = end.0,
+            "the log archive of an abandoned timeline has a gap; its later erasures, versions and audit entries are lost"
+        );
+    }
+    Ok(end)
+}
+
+/// Fetches only the chunks with the tables of facts.
+async fn of_backup(
+    store: &BlobRef,
+    manifest: PartitionManifest,
+    facts: &mut FactSet,
+) -> Result<(), RestoreError> {
+    let look = Look::new(store.clone(), manifest, RetryPolicy::default());
+    for &table in facts.tables() {
+        let from = [table];
+        for number in look.place(&from)..=look.place(&[table + 1]) {
+            let Some(chunk) = look.chunk(number).await? else {
+                continue;
+            };
+            for (key, value) in chunk
+                .from(&from)
+                .take_while(|(key, _)| key.starts_with(&from))
+            {
+                facts.add(key, value).map_err(internal)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+fn of_batch(entry: &[u8], facts: &mut FactSet) -> Result<(), RestoreError> {
+    let tables = facts.tables();
+    let is_fact = |key: &[u8]| key.first().is_some_and(|table| tables.contains(table));
+    let changes = LogEntry::changes(entry, |key| is_fact(key).then(|| key.to_vec()));
+    for write in changes.map_err(internal)?.writes {
+        if let (Some(key), WriteOp::Insert(value) | WriteOp::Put(value)) = write {
+            facts.add(&key, &value).map_err(internal)?;
+        }
+    }
+    Ok(())
+}
+
+fn internal(error: impl std::fmt::Display) -> RestoreError {
+    RestoreError::Internal(error.to_string())
+}

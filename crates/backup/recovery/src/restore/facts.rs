@@ -1,0 +1,100 @@
+//! Reads the erasures and version counters that a restore leaves to its broker.
+
+use std::path::Path;
+use std::time::Duration;
+
+use skep_backup::history::{Cause, Origin, Recorded, Timeline};
+use skep_backup::journal::shown;
+use skep_backup::{RestoreError, RestorePoint, RetryPolicy};
+use skep_blob::BlobRef;
+use skep_data_dir::{IdentityFile, RestoreMarker};
+use skep_protocol::CutId;
+use skep_system::clock::now_ms;
+use tokio::time::{Instant, sleep};
+
+use crate::facts::{FactSets, Restoration, stored};
+use crate::in_place::hex;
+
+/// Pause before the store is read again after an outage.
+const RETRY_PAUSE: Duration = Duration::from_secs(2);
+
+/// Stands for the key of the new log.
+const UNRECORDED: &str = "unrecorded";
+
+/// What becomes of data that was erased after the restore point.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Erased {
+    /// It is erased again.
+    StaysErased,
+    /// It comes back.
+    Returns,
+    /// The copy is only checked and then deleted, so no later facts are read.
+    Ignored,
+}
+
+/// Saves the facts from after the restore point in the staging directory.
+pub(super) async fn keep(
+    store: &BlobRef,
+    (marker, staging): (&RestoreMarker, &Path),
+    (erased, patience): (Erased, Duration),
+) -> Result<(), RestoreError> {
+    if erased == Erased::Ignored {
+        return Ok(());
+    }
+    let deadline = Instant::now() + patience;
+    let facts = loop {
+        match read(store, marker).await {
+            Ok(facts) => break facts,
+            Err(RestoreError::Unreachable(_)) if Instant::now() < deadline => {
+                sleep(RETRY_PAUSE).await;
+            }
+            Err(cause) => {
+                return Err(RestoreError::Omission {
+                    subject: "the erasures and versions after the restore point".to_owned(),
+                    cause: Box::new(cause),
+                    remedy: "Repeat the restore when the store is available",
+                });
+            }
+        }
+    };
+    let point = RestorePoint {
+        backup: marker.backup_id,
+        cut: CutId(marker.cut),
+    };
+    let restoration = Restoration {
+        id: hex(marker.incarnation),
+        description: format!("Offline restore to {}", describe(point)),
+        restores_erased: erased == Erased::Returns,
+    };
+    restoration.keep(facts).write(staging)
+}
+
+fn describe(point: RestorePoint) -> String {
+    match point.cut {
+        CutId::NONE => format!("backup {}", point.backup),
+        cut => shown(cut.0.unsigned_abs()),
+    }
+}
+
+async fn read(store: &BlobRef, marker: &RestoreMarker) -> Result<FactSets, RestoreError> {
+    let recorded = Recorded::read(&**store, now_ms(), &RetryPolicy::default()).await?;
+    // The brokers record their timeline only when they run.
+    let mut history = recorded.history.clone();
+    history.push(Timeline {
+        origin: Some(Origin {
+            backup_id: marker.backup_id,
+            cut: marker.cut,
+            from: marker.timeline.clone(),
+            partition_count: marker.partition_count,
+        }),
+        ..Timeline::new(Cause::Restore, UNRECORDED, now_ms())
+    });
+    let partitions = marker.partitions.iter().map(|partition| partition.0);
+    stored::missing(
+        store,
+        &recorded,
+        (&history, UNRECORDED),
+        partitions.collect(),
+    )
+    .await
+}

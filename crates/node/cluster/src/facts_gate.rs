@@ -1,0 +1,91 @@
+//! Holds back the clients of restored partitions until those have merged the facts from before the
+//! restore: `docs/internals/decisions/facts.md`.
+//!
+//! **Invariant**: no worker or search gets erased data, and no deployment a used version number.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use skep_protocol::{Command, Feature, IdentityIntent, Intent, PartitionId};
+use tokio::sync::watch;
+use tokio::time::timeout;
+
+use crate::topology::ClusterView;
+
+/// How long a request waits before it is refused. A merge takes one commit for each piece.
+const WAIT: Duration = Duration::from_secs(5);
+
+pub(crate) const CLOSED: &str =
+    "The partition is repeating the erasures from before a restore. Try again in a moment";
+
+/// The partitions that have yet to merge this broker's facts.
+pub struct FactsGate {
+    /// Each with whether there are erasures among them.
+    waiting: watch::Sender<BTreeMap<PartitionId, bool>>,
+    /// Whether there are none, which every command asks.
+    is_open: AtomicBool,
+}
+
+impl FactsGate {
+    /// A gate that is closed for these partitions, each with whether it has erasures to repeat.
+    pub fn new(partitions: impl IntoIterator<Item = (PartitionId, bool)>) -> FactsGate {
+        let waiting = BTreeMap::from_iter(partitions);
+        FactsGate {
+            is_open: AtomicBool::new(waiting.is_empty()),
+            waiting: watch::Sender::new(waiting),
+        }
+    }
+
+    /// Notes that a partition has merged the facts.
+    pub fn open(&self, partition: PartitionId) {
+        self.waiting.send_modify(|waiting| {
+            waiting.remove(&partition);
+            self.is_open.store(waiting.is_empty(), Ordering::Release);
+        });
+    }
+
+    /// Whether no partition waits.
+    pub fn is_open(&self) -> bool {
+        self.is_open.load(Ordering::Acquire)
+    }
+
+    /// Waits until that is so.
+    pub async fn opened(&self) {
+        // The sender lives as long as this.
+        let _ = self.waiting.subscribe().wait_for(BTreeMap::is_empty).await;
+    }
+
+    /// Waits until a partition may execute a command; false if that takes too long.
+    pub(crate) async fn admits(
+        &self,
+        view: &ClusterView,
+        partition: PartitionId,
+        command: &Command,
+    ) -> bool {
+        let is_recovery = matches!(
+            command.intent,
+            Intent::Facts(_) | Intent::Scale(_) | Intent::Identity(IdentityIntent::Replace)
+        );
+        is_recovery || self.wait(view, |all| !all.contains_key(&partition)).await
+    }
+
+    /// The same for a search.
+    pub(crate) async fn admits_search(&self, view: &ClusterView, partition: PartitionId) -> bool {
+        self.wait(view, |all| all.get(&partition) != Some(&true))
+            .await
+    }
+
+    async fn wait(
+        &self,
+        view: &ClusterView,
+        is_ready: impl FnMut(&BTreeMap<PartitionId, bool>) -> bool,
+    ) -> bool {
+        // A cluster that is held at an earlier level cannot merge anything.
+        let level = view.feature_level().max(view.target_feature_level());
+        !level.supports(Feature::Facts)
+            || timeout(WAIT, self.waiting.subscribe().wait_for(is_ready))
+                .await
+                .is_ok()
+    }
+}
