@@ -59,6 +59,8 @@ pub struct Ledger {
     /// The orders that were answered with a status that clients retry.
     pub refused: Orders,
     pub receipts: Vec<Receipt>,
+    /// Orders that a restore has dropped, and whose audit entries must stay.
+    pub abandoned: Orders,
     /// The history up to this order was rightly given up.
     pub excused: u32,
     /// Every state that a cluster was seen in.

@@ -163,7 +163,7 @@ impl World {
         self.platform
             .simulation()
             .inspect(|simulation| simulation.bucket.inject(injection));
-        let promises = self.promises.clone();
+        let (promises, stored) = (self.promises.clone(), self.primary.orders.clone());
         self.apply(operation)?;
         if self.incident.may_lose {
             self.before_loss.get_or_insert(promises);
@@ -194,6 +194,7 @@ impl World {
             );
         }
         self.check_store()?;
+        self.note_abandoned(operation, &stored);
         self.check_history()?;
         self.primary.settings.discards_history = false;
         self.check_exports()?;

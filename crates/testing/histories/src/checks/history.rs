@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use crate::ledger::Receipt;
+use crate::ledger::{Orders, Receipt};
+use crate::operations::Operation;
 use crate::site::{Site, instance_key};
 use crate::violation::{Check, ensure};
 use crate::world::World;
@@ -14,11 +15,13 @@ struct Rows {
     ended: Vec<u64>,
     /// One for each audit entry of a creation.
     audited: Vec<u64>,
+    /// Those of them that are marked as abandoned work.
+    abandoned: Vec<u64>,
 }
 
 impl Site {
-    /// The keys that a search finds. An answer that admits a gap is an error.
-    fn keys(&self, entity: &str, filter: &Value) -> Check<Vec<u64>> {
+    /// The items that a search finds. An answer that admits a gap is an error.
+    fn items(&self, entity: &str, filter: &Value) -> Check<Vec<Value>> {
         let query = json!({"filter": filter, "page": {"limit": 10_000}});
         let page = self.rest().post(&format!("/v2/{entity}/search"), &query)?;
         ensure!(
@@ -26,15 +29,20 @@ impl Site {
             "history",
             "the {entity} stay incomplete"
         );
-        let items = page["items"].as_array().into_iter().flatten();
-        items.map(instance_key).collect()
+        Ok(page["items"].as_array().cloned().unwrap_or_default())
     }
 
     fn rows(&self) -> Check<Rows> {
         let creations = json!({"operationType": "CREATE", "entityType": "PROCESS_INSTANCE", "result": "SUCCESS"});
+        let ended = self.items("process-instances", &json!({"state": "COMPLETED"}))?;
+        let entries = self.items("audit-logs", &creations)?;
+        let marked = entries
+            .iter()
+            .filter(|it| !it["abandonedTimeline"].is_null());
         Ok(Rows {
-            ended: self.keys("process-instances", &json!({"state": "COMPLETED"}))?,
-            audited: self.keys("audit-logs", &creations)?,
+            ended: ended.iter().map(instance_key).collect::<Check<_>>()?,
+            audited: entries.iter().map(instance_key).collect::<Check<_>>()?,
+            abandoned: marked.map(instance_key).collect::<Check<_>>()?,
         })
     }
 
@@ -55,6 +63,23 @@ impl World {
             || faults.index_damage
             || faults.has_discarded
             || faults.local_index && lacks_archive
+    }
+
+    /// Notes what a restore has dropped of the orders that the store had before it.
+    pub fn note_abandoned(&mut self, operation: Operation, stored: &Orders) {
+        use Operation::{Restore, RestoreInPlace, Undo};
+        let (faults, present) = (&self.faults, &self.primary.orders);
+        let may_be_gone = self.may_lack_history()
+            || self.incident.may_lose
+            || self.primary.settings.holds_level
+            || faults.damage
+            || faults.history_damage
+            || faults.mixed;
+        let abandoned = &mut self.ledger.abandoned;
+        if matches!(operation, Restore { .. } | RestoreInPlace(_) | Undo) {
+            abandoned.extend(stored);
+        }
+        abandoned.retain(|number| !may_be_gone && !present.contains(number));
     }
 
     /// The primary gets all its history, and no backup is complete without an index.
@@ -113,6 +138,14 @@ impl World {
             missing.is_empty(),
             "audit",
             "the creations of {missing:?} do not have one entry"
+        );
+        let dropped = ledger.abandoned.iter().filter(|it| **it > ledger.excused);
+        let unmarked = |it: &&u32| count(&rows.abandoned, ledger.orders[*it].key) != 1;
+        let missing = Vec::from_iter(dropped.filter(unmarked));
+        ensure!(
+            missing.is_empty(),
+            "audit",
+            "the abandoned orders {missing:?} do not have one marked entry"
         );
         Ok(())
     }
