@@ -38,7 +38,7 @@ pub struct ListArguments {
     /// Only about this process instance
     #[arg(long, value_name = "KEY", value_parser = key)]
     instance: Option<String>,
-    /// Only this action on the cluster, such as TAKE_BACKUP or SIGN_IN; wildcards * and ? are allowed
+    /// Only this action on the cluster, such as TAKE_BACKUP; wildcards * and ? are allowed
     #[arg(long, value_name = "NAME")]
     action: Option<String>,
     /// Only what has failed or was refused

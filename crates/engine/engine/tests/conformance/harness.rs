@@ -549,17 +549,15 @@ impl Harness {
             prefix::RETURNED_INSTANCES,
             prefix::ERASURES,
             prefix::ERASED_INSTANCES,
-            prefix::PLAIN_RESOURCES,
-            prefix::LATEST_PLAIN_RESOURCES,
-            prefix::PLAIN_RESOURCE_VERSIONS,
-            prefix::PLAIN_RESOURCES_BY_DEPLOYMENT,
-            prefix::PLAIN_RESOURCES_BY_TAG,
+        ];
+        let ranges = [
+            prefix::DECISIONS..=prefix::DECISION_REQUIREMENTS_VERSIONS,
+            prefix::PLAIN_RESOURCES..=prefix::PLAIN_RESOURCES_BY_TAG,
         ];
         let mut left = Vec::new();
         self.overlay
             .scan(KeyRange::ALL, &mut |key, _| {
-                let of_decisions = prefix::DECISIONS..=prefix::DECISION_REQUIREMENTS_VERSIONS;
-                if !lasting.contains(&key[0]) && !of_decisions.contains(&key[0]) {
+                if !lasting.contains(&key[0]) && !ranges.iter().any(|of| of.contains(&key[0])) {
                     left.push(key.to_vec());
                 }
                 Visit::Next
