@@ -1,6 +1,10 @@
 //! Records which facts, states and actions a search has reached.
 //!
 //! The patterns are exhaustive, so a new fact or variant does not compile until it is listed here.
+#![expect(
+    clippy::redundant_pattern_matching,
+    reason = "one macro covers flags, options and enums"
+)]
 
 use std::cell::RefCell;
 
