@@ -15,7 +15,7 @@ export function IncompleteBanner() {
   }, [path]);
   return isShown ? (
     <p class="notice" role="alert">
-      The history is not fully restored, so ended instances may be missing. Reload this page later.
+      The history is incomplete, so instances may be missing. Reload this page later.
     </p>
   ) : null;
 }

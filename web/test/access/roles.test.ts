@@ -457,7 +457,7 @@ test("a page with incomplete history says so", () =>
     const json = { items: [], page: { totalItems: 0, hasMoreTotalItems: true } };
     await page.route("**/process-instances/search", (route) => route.fulfill({ json, headers }));
     await page.reload();
-    const notice = page.getByText("The history is not fully restored");
+    const notice = page.getByText("The history is incomplete");
     await notice.waitFor();
     await page.unrouteAll({ behavior: "wait" });
     await page.getByRole("link", { name: "Expressions" }).click();

@@ -21,7 +21,7 @@ pub struct Incomplete {
 
 /// The problem of a request that needs all history.
 pub(super) fn restoring() -> Problem {
-    let detail = "The history is incomplete, because it is still being restored. Try again when 'skep status' no longer reports that";
+    let detail = "The history is incomplete, because it is still being restored or its index has failed. Try again when 'skep status' no longer reports that";
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", detail)
 }
 

@@ -358,7 +358,9 @@ impl Indexes {
         }
         let told = Position(partition.position.load(Ordering::Acquire));
         // If the index is further behind, clients find what there is.
-        let found = match caught_up(&shown, &backlog.feed, told, CATCH_UP_TIMEOUT).await {
+        let current = caught_up(&shown, &backlog.feed, told, CATCH_UP_TIMEOUT).await;
+        let is_stalled = current.is_none() && shown.unresolved_failure().is_some();
+        let found = match current {
             Some(index) => Some(index),
             None => within(START_TIMEOUT, || shown.index()).await,
         };
@@ -368,7 +370,12 @@ impl Indexes {
             // An idle index would not notice.
             backlog.request_flush();
         }
-        answer
+        Ok(match answer? {
+            answer @ Answer::Incomplete(_) => answer,
+            // The router then prefers another replica.
+            answer if is_stalled => Answer::Incomplete(Box::new(answer)),
+            answer => answer,
+        })
     }
 
     /// Answers a question from an index that does not follow a log: that of a standby.

@@ -132,9 +132,7 @@ impl Caller {
             Ok(response) => {
                 if response.headers().contains_key("skep-history-incomplete") {
                     self.lacked_history.call_once(|| {
-                        eprintln!(
-                            "warning: the history is incomplete after a restore; see 'skep status'"
-                        )
+                        eprintln!("warning: the history is incomplete; see 'skep status'")
                     });
                 }
                 if response.headers().contains_key("skep-index-stale") {

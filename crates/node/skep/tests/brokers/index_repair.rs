@@ -206,3 +206,23 @@ fn a_search_goes_to_the_replica_that_has_all_history() {
     await_all_ended(ports[0]);
     await_health(leader, "HISTORY_MISSING", true);
 }
+
+#[test]
+fn an_index_that_has_failed_marks_its_answers() {
+    let mut place = Place::new(1);
+    let port = place.serve_rest();
+    let _broker = place.start();
+    deploy(&place);
+    start(port, 2);
+    let search = || request(port, "POST", "/v2/process-instances/search", "{}").1;
+    assert!(!search().contains("isHistoryIncomplete"));
+
+    // A file in the place of its directory keeps the index from writing and from opening again.
+    let index = place.data().join("index/partition-1");
+    std::fs::rename(&index, place.data().join("moved")).unwrap();
+    std::fs::write(&index, "").unwrap();
+    assert_backup_fails(&place, 1);
+    start(port, 3);
+    let found = search();
+    assert!(found.contains("\"isHistoryIncomplete\":true"), "{found}");
+}
