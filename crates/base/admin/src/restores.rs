@@ -87,6 +87,8 @@ pub struct ArchivedWork {
     pub messages: Vec<DroppedMessage>,
     /// Whether the lists lack some. They are empty unless the newest restore point is restored.
     pub is_cut: bool,
+    /// Whether a part of the archive is absent or damaged.
+    pub has_gap: bool,
 }
 
 /// A root instance that has started after the restore point.

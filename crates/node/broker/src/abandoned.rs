@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde_json::json;
 use skep_backup::RetryPolicy;
-use skep_backup::history::{Ancestry, Head, Recorded, Timeline};
+use skep_backup::history::{Ancestry, Extent, Head, Recorded, Timeline};
 use skep_backup_service::store::OwnedStore;
 use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
@@ -17,7 +18,7 @@ use skep_consumers::exporters::Exporters;
 use skep_consumers::temporary::audit::{AbandonedWork, AuditReader, Read};
 use skep_engine::tables::facts::{FactSet, merged_until, pieces};
 use skep_ownership::Access;
-use skep_protocol::values::{FactSource, Facts};
+use skep_protocol::values::{AuditEntry, FactSource, Facts};
 use skep_protocol::{Feature, PartitionId, Position};
 use skep_recovery::facts::stored;
 use skep_system::clock::now_ms;
@@ -156,10 +157,10 @@ impl Merger {
             .max(self.merged_until(partition, &log).await?);
         abandoned.after = after;
         let mut facts = FactSet::new(partition);
-        let end = stored::read(abandoned, recorded, &mut facts)
+        let Extent { end, has_gap } = stored::read(abandoned, recorded, &mut facts)
             .await
             .map_err(text)?;
-        if end <= after {
+        if end <= after && !has_gap {
             return Ok(());
         }
         for piece in facts.into_pieces() {
@@ -171,8 +172,14 @@ impl Merger {
             after,
             end,
         };
-        self.merge_audit(partition, work).await?;
+        let mut loss = has_gap.then(|| "its log archive has a gap or a damaged segment".to_owned());
+        if end > after {
+            loss = self.merge_audit(partition, work).await?.or(loss);
+        }
         let done = Facts {
+            audit_entries: Vec::from_iter(
+                loss.map(|it| lost_entries(other.number, partition, &it)),
+            ),
             source: Some(FactSource {
                 id: log,
                 position: end.0,
@@ -190,9 +197,14 @@ impl Merger {
         Ok(position.map_or(Position::NONE, Position))
     }
 
-    async fn merge_audit(&self, partition: PartitionId, work: AbandonedWork) -> Result<(), String> {
+    /// Returns why the store lacks the entries, if it does.
+    async fn merge_audit(
+        &self,
+        partition: PartitionId,
+        work: AbandonedWork,
+    ) -> Result<Option<String>, String> {
         let Some(indexes) = self.router.local.role.indexes() else {
-            return Ok(());
+            return Ok(None);
         };
         // The temporary index links the segments of the complete one instead of fetching them.
         let index = || {
@@ -232,7 +244,7 @@ impl Merger {
                         partition = partition_id,
                         timeline, count, "merged the audit entries of an abandoned timeline"
                     );
-                    return Ok(());
+                    return Ok(None);
                 }
                 Read::Lost(reason) => {
                     warn!(
@@ -241,10 +253,23 @@ impl Merger {
                         reason,
                         "the store lacks the audit entries of an abandoned timeline"
                     );
-                    return Ok(());
+                    return Ok(Some(reason));
                 }
             }
         }
+    }
+}
+
+/// The entry with which the audit log accounts for its own gap.
+fn lost_entries(timeline: u32, partition: PartitionId, reason: &str) -> AuditEntry {
+    let fields = json!({
+        "category": "ADMIN", "entityType": "RESOURCE", "operationType": "UPDATE",
+        "entityKey": -1, "result": "FAIL", "action": "MERGE_TIMELINE",
+        "entityDescription": format!("Audit entries of timeline {timeline} are missing on partition {partition}: {reason}"),
+    });
+    AuditEntry {
+        key: 0,
+        fields: fields.to_string(),
     }
 }
 

@@ -141,7 +141,9 @@ async fn restore_directory(
         dropped = count_dropped(&store, (choice.wanted(), timeline), limit).await?;
     }
     match &dropped {
-        Some(dropped) if dropped.work.is_empty() => info!("{}", dropped::NOTHING_ARCHIVED),
+        Some(dropped) if dropped.work.is_empty() && !dropped::has_gap(dropped) => {
+            info!("{}", dropped::NOTHING_ARCHIVED)
+        }
         Some(dropped) => {
             let remedy = (!arguments.dry_run).then(|| dropped::remedy(dropped));
             let text = dropped::text(dropped) + &remedy.unwrap_or_default();

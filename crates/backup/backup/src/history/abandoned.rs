@@ -21,9 +21,9 @@ pub struct Abandoned {
 
 /// How far [`Abandoned::read`] got.
 pub struct Extent {
-    /// The last position.
+    /// The last position before the first gap, or the last of all.
     pub end: Position,
-    /// Whether the archive has later records behind a gap.
+    /// Whether records are absent or damaged.
     pub has_gap: bool,
 }
 
@@ -111,7 +111,7 @@ impl Abandoned {
         Ok(read.map(|(manifest, _)| manifest))
     }
 
-    /// Visits the archived batches after a position, up to the end or a gap.
+    /// Visits the archived batches after a position, also those behind a gap.
     pub async fn read(
         self,
         after: Position,
@@ -120,19 +120,13 @@ impl Abandoned {
         let (mut reader, mut end) = (self.archive.read_after(after).await?, after);
         while let Some(read) = reader.read().await? {
             for (entry, place) in read.batches {
-                let header = skep_protocol::LogEntry::decode_header(&entry)
-                    .ok()
-                    .flatten();
-                if header.is_none_or(|header| header.first_position > end.next()) {
-                    return Ok(Extent { end, has_gap: true });
-                }
                 visit(&entry)?;
                 end = place.position;
             }
         }
         Ok(Extent {
-            end,
-            has_gap: false,
+            end: reader.gap().unwrap_or(end),
+            has_gap: reader.gap().is_some(),
         })
     }
 }

@@ -62,6 +62,8 @@ pub struct AncestryReader {
     after: Position,
     /// Of the oldest leg, once its start is found.
     reader: Option<Reader>,
+    /// The position before the first records that the archive lacks.
+    gap: Option<Position>,
 }
 
 impl Ancestry {
@@ -312,11 +314,17 @@ impl Ancestry {
             ancestry: self,
             after,
             reader: None,
+            gap: None,
         })
     }
 }
 
 impl AncestryReader {
+    /// The position after which records were first left out, because they are absent or damaged.
+    pub fn gap(&self) -> Option<Position> {
+        self.gap
+    }
+
     /// The batches of the next segment; `None` if nothing more is archived yet.
     pub async fn read(&mut self) -> Result<Option<LogBatches>, RestoreError> {
         let source = Segments {
@@ -346,8 +354,14 @@ impl AncestryReader {
                 number: leg.number,
                 batches: Vec::new(),
             };
-            let mut visit = |entry, after: &Progress| {
+            let mut visit = |entry: Bytes, after: &Progress| {
                 if after.place.position > self.after {
+                    let header = skep_protocol::LogEntry::decode_header(&entry)
+                        .ok()
+                        .flatten();
+                    if header.is_none_or(|header| header.first_position > self.after.next()) {
+                        self.gap.get_or_insert(self.after);
+                    }
                     self.after = after.place.position;
                     read.batches.push((entry, after.place));
                 }
@@ -355,7 +369,13 @@ impl AncestryReader {
             };
             match reader.read(source, 1, &mut visit).await? {
                 Outcome::More => {}
-                _ if self.legs.len() == 1 => break,
+                _ if self.legs.len() == 1 => {
+                    // No later record shows that the last segments were left out.
+                    if reader.has_skipped_damage() {
+                        self.gap.get_or_insert(self.after);
+                    }
+                    break;
+                }
                 _ => {
                     self.legs.pop();
                     self.reader = None;

@@ -104,6 +104,7 @@ pub(crate) struct Reader {
     queue: VecDeque<SegmentName>,
     unreadable: Vec<(SegmentName, String)>,
     progress: Option<Progress>,
+    has_skipped_damage: bool,
 }
 
 impl Reader {
@@ -117,6 +118,7 @@ impl Reader {
             queue: VecDeque::new(),
             unreadable: Vec::new(),
             progress: None,
+            has_skipped_damage: false,
         }
     }
 
@@ -131,6 +133,11 @@ impl Reader {
     /// The place after the last entry that it has read.
     pub(crate) fn progress(&self) -> Option<Progress> {
         self.progress
+    }
+
+    /// Whether it has left out entries that only damaged segments have.
+    pub(crate) fn has_skipped_damage(&self) -> bool {
+        self.has_skipped_damage
     }
 
     /// Names the next entry as missing.
@@ -198,6 +205,7 @@ impl Reader {
             let Some(first) = names.first().map(|name| name.first).or(last.checked_add(1)) else {
                 return Ok(Some(Outcome::Exhausted));
             };
+            self.has_skipped_damage |= first > from && !self.unreadable.is_empty();
             from = from.max(first);
             self.next = Start::Index(Index(from));
         }

@@ -131,6 +131,7 @@ impl<'a> Comparison<'a> {
             });
             adding.await??;
         }
+        tally.lock().has_gap |= archive.gap().is_some();
         Ok(())
     }
 }

@@ -25,6 +25,8 @@ pub(super) struct Tally {
     /// What the lists may still take.
     free_bytes: usize,
     is_cut: bool,
+    /// Whether the archive lacks records.
+    pub has_gap: bool,
 }
 
 fn given(text: &str) -> Option<String> {
@@ -165,6 +167,7 @@ impl Tally {
                 instances: self.instances.into_values().collect(),
                 messages: self.messages,
                 is_cut: self.is_cut || !is_read,
+                has_gap: self.has_gap,
             }),
             ..Dropped::default()
         }

@@ -49,12 +49,12 @@ async fn of_predecessors(own: Ancestry, recorded: &Recorded) -> Result<FactSet, 
     Ok(facts)
 }
 
-/// Adds the facts of abandoned work, and returns the position at which that ends.
+/// Adds the facts of abandoned work, and returns how far that is complete.
 pub async fn read(
     abandoned: Abandoned,
     recorded: &Recorded,
     facts: &mut FactSet,
-) -> Result<Position, RestoreError> {
+) -> Result<Extent, RestoreError> {
     let (partition, timeline) = (abandoned.archive.partition.0, abandoned.timeline);
     let (mut after, retry) = (abandoned.after, RetryPolicy::default());
     if let Some(manifest) = abandoned.newest_backup(recorded, &retry).await? {
@@ -69,16 +69,16 @@ pub async fn read(
         }
     }
     let visit = |entry: &Bytes| of_batch(entry, facts);
-    let Extent { end, has_gap } = abandoned.read(after, visit).await?;
-    if has_gap {
+    let extent = abandoned.read(after, visit).await?;
+    if extent.has_gap {
         warn!(
             partition,
             timeline,
-            position = end.0,
-            "the log archive of an abandoned timeline has a gap; its later erasures, versions and audit entries are lost"
+            position = extent.end.0,
+            "the log archive of an abandoned timeline has a gap; its erasures and versions, and the later audit entries, are lost"
         );
     }
-    Ok(end)
+    Ok(extent)
 }
 
 /// Fetches only the chunks with the tables of facts.

@@ -13,13 +13,14 @@ use skep_protocol::Key;
 use skep_protocol::values::IncidentErrorType;
 
 use crate::behaviours::bindings::{self, Bound};
-use crate::behaviours::incidents::{Failure, Step, Stop};
-use crate::behaviours::{events, expressions, instances, lifecycle, variables};
+use crate::behaviours::incidents::{self, Failure, Step, Stop};
+use crate::behaviours::{business_ids, events, expressions, instances, lifecycle, variables};
 use crate::definitions::Definition;
 use crate::instances::ElementInstance;
 use crate::limits;
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::ElementState;
+use crate::tables::erasures;
 
 /// Finds the process of a call activity.
 pub(crate) fn find(
@@ -70,6 +71,20 @@ pub(crate) fn begin(
     p.instances.change(instance.key, |instance| {
         instance.called_process_instance_key = called;
     });
+    Ok(())
+}
+
+/// Calls the process again if an element instance is a call activity whose instance was erased.
+pub(crate) fn repeat(p: &mut Processing, instance: &ElementInstance) -> Step<()> {
+    let element = instance.element();
+    if let ElementKind::CallActivity(call) = &element.kind
+        && instance.state == ElementState::Activated
+        && !instance.called_process_instance_key.is_some()
+    {
+        let process = find(p, instance, call)?;
+        let business_id = business_ids::of_call(p, instance, call)?;
+        begin(p, instance, call, &process, business_id)?;
+    }
     Ok(())
 }
 
@@ -133,6 +148,16 @@ pub(crate) fn ended(
     });
     if caller.state == ElementState::Terminating {
         return Ok(Some(caller.key));
+    }
+    if called.state == ElementState::Terminating && erasures::is_erased(p.txn, called.key)? {
+        let message = format!(
+            "Expected called process instance '{}' to complete, but it was erased after the restore point, and is cancelled. \
+             Resolve the incident to call the process again.",
+            called.key
+        );
+        let failure = Failure::new(IncidentErrorType::CalledElementError, message);
+        incidents::raise(p, &caller, Key::NONE, failure)?;
+        return Ok(None);
     }
     if let Some(variables) = variables {
         events::queue(p, &caller, caller.element, &variables)?;

@@ -52,15 +52,13 @@ pub(crate) fn repeat(p: &mut Processing, erasure: &Erasure) -> Result<()> {
         ..history.clone()
     };
     let key = Key(deletion.resource_key);
-    let Some(running) = p.instance(key)?.filter(|_| !deletion.is_decision) else {
+    if deletion.is_decision || p.instance(key)?.is_none() {
         delete(p, deletion);
         return Ok(());
-    };
+    }
     erasures::postpone(p.txn, erasure.time, &deletion);
     p.remembered.any_pending_erasure = Some(true);
-    // A called instance goes on, because its caller, which nobody has erased, needs its result.
-    let is_called = running.parent_process_instance_key.is_some();
-    if !is_called && !deletion.only_messages() {
+    if !deletion.only_messages() {
         let value = values::ProcessInstance::default();
         p.follow_up(Command::new(key, ProcessInstanceIntent::Cancel, value));
     }

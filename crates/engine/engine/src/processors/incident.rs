@@ -5,7 +5,8 @@ use skep_protocol::values::{self, IncidentErrorType};
 use skep_protocol::{Command, IncidentIntent, Key, ProcessInstanceIntent, Rejection};
 
 use crate::behaviours::{
-    banned, conditions, incidents as behaviour, jobs as jobs_behaviour, task_listeners, timers,
+    banned, calls, conditions, incidents as behaviour, jobs as jobs_behaviour, task_listeners,
+    timers,
 };
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
@@ -80,7 +81,8 @@ fn resolve_of_element(
     let listeners_done = progress(&instance, &incident);
     answer(p, command, incident);
     repeat(p, &instance, listeners_done)?;
-    let step = timers::resume_cycles(p, &instance, &message);
+    let step =
+        calls::repeat(p, &instance).and_then(|()| timers::resume_cycles(p, &instance, &message));
     behaviour::raise_if_stopped(p, &instance, step).map(drop)
 }
 

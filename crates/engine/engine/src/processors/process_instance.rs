@@ -9,6 +9,7 @@ use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 use crate::processors::process_instance_suspension;
 use crate::tables::element_instances::ElementState;
+use crate::tables::erasures;
 
 /// Evaluates a PROCESS_INSTANCE command.
 pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
@@ -58,7 +59,8 @@ fn cancel(p: &mut Processing, command: &Command) -> Result<()> {
         p.reject(command, Rejection::invalid_state(reason));
         return Ok(());
     }
-    if instance.parent_process_instance_key.is_some() {
+    if instance.parent_process_instance_key.is_some() && !erasures::is_erased(p.txn, instance.key)?
+    {
         let root = calls::root(p, &instance)?;
         let reason = format!(
             "Expected to cancel a process instance with key '{}', but it is created by a parent process instance. \

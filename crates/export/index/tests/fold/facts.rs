@@ -83,17 +83,35 @@ fn running_instance_is_cancelled_and_erased_once() {
 }
 
 #[test]
-fn called_instance_is_erased_when_it_ends() {
+fn called_instance_is_erased_and_its_caller_can_call_again() {
     let (mut abandoned, [_, called]) = restore_point();
     abandoned.step(|harness| harness.work("work", "{}"));
     erase(&mut abandoned, called, &[]);
 
     let (mut restored, _) = restore_point();
     carry(&abandoned, &mut restored);
-    assert!(erased(&mut restored).is_empty());
-    restored.step(|harness| harness.work("work", "{}"));
     assert_eq!(erased(&mut restored), [called.0]);
+    let (incident, value) = restored.harness.incidents().pop().unwrap();
+    assert_eq!(value.element_id, "call");
+    restored.step(|harness| harness.resolve(incident)).unwrap();
+    restored.step(|harness| harness.work("work", "{}"));
     restored.step(|harness| harness.work("next", "{}"));
+    restored.harness.assert_clean();
+    assert_eq!(erased(&mut restored), [called.0]);
+}
+
+#[test]
+fn caller_and_called_instance_that_were_erased_separately_both_end() {
+    let (mut abandoned, [root, called]) = restore_point();
+    abandoned.step(|harness| harness.cancel(root)).unwrap();
+    erase(&mut abandoned, called, &[]);
+    erase(&mut abandoned, root, &[]);
+
+    let (mut restored, _) = restore_point();
+    carry(&abandoned, &mut restored);
+    let mut erased = erased(&mut restored);
+    erased.sort_unstable();
+    assert_eq!(erased, [root.0, called.0]);
     restored.harness.assert_clean();
 }
 

@@ -11,9 +11,21 @@ const COMMAND_KEYS_MAX: usize = 50;
 /// What is known if the archive ends at the restore point.
 pub const NOTHING_ARCHIVED: &str = "The log archive has no work after the restore point. Work that was not archived cannot be counted.";
 
+const GAP: &str = "The log archive after the restore point has a gap or a damaged segment, whose work is not counted. Its deletions, version numbers and audit entries are lost unless a later backup has them: check that erased data has not returned.\n";
+
 /// The table, and what follows from it.
 pub fn text(dropped: &Dropped) -> String {
-    work(dropped) + &erased(dropped)
+    let work = match (has_gap(dropped), dropped.work.is_empty()) {
+        (true, true) => GAP.to_owned(),
+        (true, false) => work(dropped) + GAP,
+        (false, _) => work(dropped),
+    };
+    work + &erased(dropped)
+}
+
+/// Whether a part of the archive after the restore point cannot be read.
+pub fn has_gap(dropped: &Dropped) -> bool {
+    dropped.archived.as_ref().is_some_and(|it| it.has_gap)
 }
 
 fn erased(dropped: &Dropped) -> String {

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::backed_up_index::{complete, post};
 use crate::common::cluster::{Cluster, await_ready};
+use crate::common::restorable::backup_files;
 use crate::common::{Place, Running, repository, request};
 use crate::documents::upload;
 use crate::identity_recovery::{User, secure};
@@ -231,6 +232,33 @@ fn facts_survive_a_restore_of_an_empty_cluster() {
     place.insist(&["restore", "cluster", "--backupId=1", "--yes"]);
     customers.assert_erased(&place, 3);
     await_entries(&place, &before);
+}
+
+#[test]
+fn damaged_archive_is_reported_and_read_past() {
+    let (place, broker, customers) = single(1);
+    let port = port_of(&place);
+    start(port);
+    assert_eq!(broker.stop(), Some(0));
+    let damaged = backup_files(&place, "journal");
+    let broker = place.start();
+    customers.erase(&place);
+    assert_eq!(broker.stop(), Some(0));
+    for segment in damaged {
+        std::fs::write(segment, "damaged").unwrap();
+    }
+
+    place.lose_data();
+    let told = place.skep(&["restore", "offline", "--backupId=1"]);
+    assert!(told.contains("has a gap or a damaged segment"), "{told}");
+    let _broker = place.start();
+    customers.assert_erased(&place, 3);
+    eventually(
+        || match &audit(&place, &["--action", "MERGE_TIMELINE"])[..] {
+            [_] => Ok(()),
+            other => Err(format!("{other:?}")),
+        },
+    );
 }
 
 #[test]
