@@ -39,14 +39,19 @@ pub fn shown(value: Option<impl ToString>) -> String {
 }
 
 /// Adds a column with each row's tenant to a table with a head, unless all are the default one.
-pub fn add_tenants<'a>(rows: &mut [Vec<String>], tenants: impl Iterator<Item = &'a str> + Clone) {
+pub fn add_tenants<'a>(
+    rows: &mut [Vec<String>],
+    tenants: impl Iterator<Item: Into<Option<&'a str>>> + Clone,
+) {
+    let tenants = tenants.map(Into::into);
     if tenants
         .clone()
+        .flatten()
         .any(|id| id != skep_protocol::Tenant::DEFAULT_ID)
     {
         for (row, cell) in rows
             .iter_mut()
-            .zip(std::iter::once("TENANT").chain(tenants))
+            .zip(std::iter::once("TENANT").chain(tenants.map(|id| id.unwrap_or("-"))))
         {
             row.push(cell.to_owned());
         }
@@ -84,5 +89,12 @@ mod tests {
     fn wide_and_combining_characters_are_aligned() {
         let rows = ["東京", "🐝", "u\u{308}", "\t"].map(|cell| vec![cell.into(), "|".into()]);
         assert_eq!(table(&rows), "東京  |\n🐝    |\nu\u{308}     |\n\\t    |\n");
+    }
+
+    #[test]
+    fn row_without_a_tenant_keeps_its_cell() {
+        let mut rows = vec![Vec::new(); 3];
+        add_tenants(&mut rows, [None, Some("north")].into_iter());
+        assert_eq!(rows, [["TENANT"], ["-"], ["north"]]);
     }
 }

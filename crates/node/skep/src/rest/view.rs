@@ -57,10 +57,7 @@ impl View {
         nothing: &str,
     ) -> View {
         let mut cells = cells(head, rows.items.iter().map(row));
-        let tenants = rows
-            .items
-            .iter()
-            .filter_map(|item| item["tenantId"].as_str());
+        let tenants = rows.items.iter().map(|item| item["tenantId"].as_str());
         table::add_tenants(&mut cells, tenants);
         View::of_cells(rows, &cells, nothing)
     }
