@@ -307,5 +307,8 @@ async fn a_copy_repairs_what_it_has_not_verified_recently() {
     rot().await;
     assert_eq!(repaired_at(2 * HOUR).await, 0);
     assert_eq!(repaired_at(4 * HOUR).await, 1);
+    let chunks = skep_blob::list_sorted(&*to, "chunks", usize::MAX).await;
+    to.delete(&[chunks.unwrap().remove(0).path]).await.unwrap();
+    assert_eq!(repaired_at(4 * HOUR).await, 1, "a listing shows the loss");
     has_all(&to, 1, &parts).await;
 }

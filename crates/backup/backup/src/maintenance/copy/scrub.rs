@@ -10,10 +10,13 @@ use super::journal::ArchiveCopy;
 use super::{Copy, CopyError, CopyReport, Needed};
 use crate::chunk::StoredObject;
 use crate::error::BackupError;
+use crate::format::layout::CHUNKS;
 use crate::inventory::fetch::{DamageKind, FetchError, fetch_checked};
+use crate::inventory::listing::list_names;
 use crate::inventory::status::{all_backups, read_backup, verified};
 use crate::journal::names::{JournalName, SUSPECT, SegmentName};
 use crate::journal::read_back::{check_segment, list_parts};
+use crate::limits::CHUNK_OBJECTS_MAX;
 use crate::maintenance::damage::{Finding, record_finding};
 use crate::maintenance::read_back::PARTS;
 
@@ -75,20 +78,35 @@ impl Copy<'_> {
         Ok(Checked::Repaired)
     }
 
-    async fn scrub_chunks(&self) -> Result<Vec<Checked>, CopyError> {
+    /// The objects that the backup needs in the other store.
+    async fn needed_there(&self) -> Result<Needed, CopyError> {
         let (to, retry) = (self.to.as_ref(), &self.options.retry);
         // After a repair of the source, its manifests name other objects.
         let read = read_backup(to, self.backup, retry).await;
         let (_, manifests) = read.map_err(CopyError::Target)?;
         let chunks = manifests.iter().flat_map(|it| it.all_chunks());
         let objects = chunks.flat_map(|chunk| chunk.objects());
-        let objects = Needed::from_iter(objects.map(|object| (object.name(), object)));
+        Ok(objects.map(|object| (object.name(), object)).collect())
+    }
+
+    /// Whether a listing shows that one of them is gone or empty.
+    async fn lacks_chunks(&self) -> Result<bool, CopyError> {
+        let (to, retry) = (self.to.as_ref(), &self.options.retry);
+        let names = list_names(to, CHUNKS, CHUNK_OBJECTS_MAX, retry).await;
+        let names = names.map_err(CopyError::target)?;
+        let is_lost = |name| names.get(name).is_none_or(|one| one.size == 0);
+        Ok(self.needed_there().await?.keys().any(is_lost))
+    }
+
+    async fn scrub_chunks(&self) -> Result<Vec<Checked>, CopyError> {
+        let objects = self.needed_there().await?;
         let checks = stream::iter(objects.into_values()).map(|object| self.scrub_object(object));
         let checks = checks.buffer_unordered(self.options.parallelism);
         checks.try_collect().await
     }
 
-    /// Unless the last verification is recent and sound: what it has not read was written after it.
+    /// Unless the last verification is recent and sound, and no chunk is gone. What it has not read
+    /// was written after it.
     async fn needs_scrub(&self) -> Result<bool, CopyError> {
         let Some(period) = self.options.verify_within else {
             return Ok(false);
@@ -96,10 +114,11 @@ impl Copy<'_> {
         let all = all_backups(self.to.as_ref(), &self.options.retry).await;
         let all = all.map_err(CopyError::Target)?;
         let records = all.values().filter_map(|objects| verified(objects));
-        Ok(records.max_by_key(|it| it.at_ms).is_none_or(|last| {
+        let is_due = records.max_by_key(|it| it.at_ms).is_none_or(|last| {
             let age = Duration::from_millis(self.options.now_ms.abs_diff(last.at_ms));
             last.has_damage() || age > period
-        }))
+        });
+        Ok(is_due || self.lacks_chunks().await?)
     }
 
     async fn scrub_object(&self, object: StoredObject) -> Result<Checked, CopyError> {
