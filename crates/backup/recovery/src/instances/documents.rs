@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use skep_admin::instances::{InputKind, Outcome};
+use skep_admin::instances::{InputKind, Outcome, Selection};
 use skep_backup::PartitionManifest;
 use skep_backup::journal::NextBatches;
 use skep_engine::tables::{documents, prefix};
@@ -38,6 +38,7 @@ struct Search {
     /// The uploads that were read: several references may mean one document.
     uploads: BTreeSet<String>,
     done: Vec<PastInput>,
+    restores_erased: bool,
 }
 
 /// Adds the references in a value. The parser has limited its depth.
@@ -89,9 +90,13 @@ pub(super) fn missing(
     run: &mut Run,
     candidates: &[Candidate],
     side: &SideWork,
-    is_repeated: bool,
+    selection: &Selection,
 ) -> Result<Vec<PastInput>, PastError> {
-    let (mut all, mut search) = (references(run, candidates, is_repeated), Search::default());
+    let mut all = references(run, candidates, selection.with_inputs);
+    let mut search = Search {
+        restores_erased: selection.restore_erased,
+        ..Search::default()
+    };
     let referenced = BTreeSet::from_iter(all.iter().map(|one| one.id.clone()));
     for document in side.documents.values().flatten() {
         let owners = document
@@ -222,7 +227,7 @@ impl Search {
     }
 
     /// Reads the wanted documents with this id that a state has.
-    fn capture(&mut self, run: &mut Run, state: &PastState, id: &str) -> Result<(), StateError> {
+    fn capture(&mut self, run: &mut Run, state: &PastState, id: &str) -> Result<(), PastError> {
         for (hash, mut input) in self.wanted.remove(id).unwrap_or_default() {
             let tenant = std::slice::from_ref(&input.report.tenant_id);
             let found = documents::find(state, "", id)?.into_iter().find(|one| {
@@ -236,7 +241,11 @@ impl Search {
                     .or_default()
                     .push((hash, input)),
                 Some(document) if self.uploads.insert(document.upload_id.clone()) => {
-                    load(run, state, document, &mut input)?;
+                    if !self.restores_erased && is_erased(run, &input, &document)? {
+                        input.refuse("it was deleted. To restore it, repeat the command with --with-inputs --restore-erased");
+                    } else {
+                        load(run, state, document, &mut input)?;
+                    }
                     self.done.push(input);
                 }
                 Some(_) => {}
@@ -244,6 +253,20 @@ impl Search {
         }
         Ok(())
     }
+}
+
+/// Whether a user has deleted this upload. The cluster has no document with its id.
+fn is_erased(run: &Run, input: &PastInput, document: &StoredDocument) -> Result<bool, PastError> {
+    let wanted = StoredDocument {
+        document_id: document.document_id.clone(),
+        upload_id: document.upload_id.clone(),
+        tenant_ids: vec![input.report.tenant_id.clone()],
+        ..StoredDocument::default()
+    };
+    let find = Command::new(Key::NONE, DocumentIntent::Find, wanted);
+    let asking = input.submit(&*run.restorer.cluster, find, true);
+    let answer = run.reader.runtime.block_on(asking)?;
+    Ok(answer.is_err_and(|refusal| refusal.status == BAD_REQUEST))
 }
 
 fn load(

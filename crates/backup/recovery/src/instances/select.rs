@@ -141,7 +141,7 @@ fn finish(
     if selection.mode != Mode::Find {
         run.reader.runtime.block_on(plan.check(run.restorer))?;
         let side = side.filter(|_| selection.with_inputs).unwrap_or_default();
-        plan.inputs = documents::missing(&mut run, &plan.candidates, &side, selection.with_inputs)?;
+        plan.inputs = documents::missing(&mut run, &plan.candidates, &side, selection)?;
         plan.inputs.extend(inputs::missing_messages(&run, side)?);
     }
     Ok(plan)

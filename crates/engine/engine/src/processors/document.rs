@@ -16,6 +16,7 @@ use crate::due::Due;
 use crate::limits::{DOCUMENT_PIECES_REMOVED_MAX, DOCUMENT_UPLOAD_IDLE_MS, EXPIRE_DOCUMENTS_MAX};
 use crate::processing::{Processing, Result};
 use crate::tables::documents::{self, PIECE_BYTES};
+use crate::tables::erasures::is_document_erased;
 
 type Answer = std::result::Result<StoredDocument, Rejection>;
 
@@ -167,7 +168,12 @@ fn abort(p: &mut Processing, value: &StoredDocument) -> Result<Answer> {
 fn find(p: &mut Processing, wanted: &StoredDocument) -> Result<Answer> {
     let mut found = visible(p, wanted)?;
     if found.is_empty() {
-        return Ok(Err(not_found(wanted)));
+        let upload = &wanted.upload_id;
+        let is_erased = !upload.is_empty() && is_document_erased(p.txn, upload)?;
+        return Ok(Err(match is_erased {
+            true => Rejection::invalid_argument("The document was deleted".to_owned()),
+            false => not_found(wanted),
+        }));
     }
     let hash = &wanted.content_hash;
     found.retain(|document| hash.is_empty() || document.content_hash == *hash);

@@ -52,6 +52,13 @@ pub(crate) fn is_erased(state: &dyn Read, instance: Key) -> Result<bool> {
     Ok(state.peek(instance_key(instance.0).as_bytes())?.is_some())
 }
 
+/// Whether the document with this upload was deleted.
+pub(crate) fn is_document_erased(state: &dyn Read, upload_id: &str) -> Result<bool> {
+    let table = TableKey::new(prefix::ERASURES).u8(DOCUMENT).text(upload_id);
+    let found: Vec<((), Erasure)> = entries_with_prefix(state, &table, |_| ())?;
+    Ok(found.iter().any(|((), erasure)| !erasure.is_revoked))
+}
+
 /// Keeps the deletion of an instance's history until the instance ends.
 pub(crate) fn postpone(txn: &mut dyn Txn, time: i64, deletion: &HistoryDeletion) {
     let key = pending_key(Key(deletion.resource_key)).i64(time);

@@ -42,7 +42,7 @@ pub struct InstancesArguments {
     /// Bring them back even if they have come back before
     #[arg(long)]
     pub again: bool,
-    /// Restore them even if their history was deleted
+    /// Restore them even if their history was deleted, and their deleted documents
     #[arg(long)]
     pub restore_erased: bool,
     /// Restore them even if the current timeline has started the same work again

@@ -170,6 +170,16 @@ fn cancelled_instance_returns_with_its_documents() {
         text.contains("unknown") && text.contains("NOT restored"),
         "{text}"
     );
+    assert!(text.contains("--restore-erased"), "{text}");
+    assert_eq!(document(port, "GET", "a").0, 404);
+    place.skep(&[
+        "restore",
+        "instances",
+        &key,
+        "--yes",
+        "--with-inputs",
+        "--restore-erased",
+    ]);
     assert_eq!(document(port, "GET", "a").1, "in the backup");
     assert_eq!(document(port, "GET", "b").1, "in the archive");
 }
