@@ -18,6 +18,17 @@ pub struct Actor {
     pub tool: Option<String>,
 }
 
+impl Actor {
+    /// The actor of the changes with which a restore keeps identity and erasures.
+    pub fn restore() -> Actor {
+        Actor {
+            kind: ActorKind::Client,
+            id: "restore".to_owned(),
+            tool: None,
+        }
+    }
+}
+
 /// Kind of a client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, prost::Enumeration)]
 #[repr(i32)]

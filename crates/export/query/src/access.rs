@@ -84,7 +84,13 @@ pub fn visible(entity: Entity, rights: &Rights) -> Condition {
         (_, ResourceType::Batch) => among_keys(field, ids),
         _ => among(field, ids),
     };
-    of_tenants(entity, &rights.tenants).and(permitted)
+    let mut tenants = of_tenants(entity, &rights.tenants);
+    if entity == Entity::AuditLog && !tenants.is_everything() && ids.contains("ADMIN") {
+        // Only the batch operation has the tenants of such an entry, and a restore may drop it.
+        let batch = related(Entity::BatchOperation, BATCH, Condition::everything());
+        tenants = Condition::Any(vec![tenants, lacks(TENANT).and(!batch)]);
+    }
+    tenants.and(permitted)
 }
 
 /// The question about only those rows that the caller may read.
@@ -130,11 +136,14 @@ fn related(entity: Entity, key: &str, condition: Condition) -> Condition {
     Condition::Related(Relation::new(entity, key, key), Box::new(condition))
 }
 
+fn lacks(field: &str) -> Condition {
+    !Condition::Field(field.to_owned(), Test::Exists)
+}
+
 fn of_tenants(entity: Entity, tenants: &IdSet) -> Condition {
     let IdSet::Only(ids) = tenants else {
         return Condition::everything();
     };
-    let lacks = |field: &str| !Condition::Field(field.to_owned(), Test::Exists);
     // Batch operations and items of the default tenant have no value, as in earlier releases.
     let of_default = |field| match tenants.contains(Tenant::DEFAULT_ID) {
         true => lacks(field),

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use skep_protocol::{Command, Feature, IdentityIntent, Intent, PartitionId};
+use skep_protocol::{Command, Feature, Intent, PartitionId};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -63,10 +63,8 @@ impl FactsGate {
         partition: PartitionId,
         command: &Command,
     ) -> bool {
-        let is_recovery = matches!(
-            command.intent,
-            Intent::Facts(_) | Intent::Scale(_) | Intent::Identity(IdentityIntent::Replace)
-        );
+        // The identity waits too: its audit entries need the new keys.
+        let is_recovery = matches!(command.intent, Intent::Facts(_) | Intent::Scale(_));
         is_recovery || self.wait(view, |all| !all.contains_key(&partition)).await
     }
 

@@ -93,7 +93,8 @@ impl DirectoryFeed {
         while page.has_more {
             page.after = Some(page.entries.last().map(Entry::path).unwrap_or_default());
             (page.entries, page.has_more) = first_page(directory.stored_after(page.after()));
-            let command = Command::new(Key::NONE, IdentityIntent::Replace, page.clone());
+            let command = Command::new(Key::NONE, IdentityIntent::Replace, page.clone())
+                .given_by(Some(Arc::new(Actor::restore())));
             while execute(&*self.brokers, &command, Instant::now() + DIRECTORY_AGE_MAX)
                 .await?
                 .has_more

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use skep_protocol::Position;
 
-use super::{Ancestry, Recorded, Timeline};
+use super::{Ancestry, Cause, Recorded, Timeline};
 use crate::format::manifest::PartitionManifest;
 use crate::inventory::status::BackupState;
 use crate::restore_error::RestoreError;
@@ -44,10 +44,15 @@ impl Ancestry {
             return Vec::new();
         };
         let root = |of| history.descent(of).last();
+        // An empty start marks the log before it, which was production until then.
+        let is_lost = |one: &Timeline| {
+            let next = history.get(one.number + 1);
+            next.is_some_and(|next| next.cause == Cause::EmptyStart)
+        };
         let earlier = history.all().iter().rev().filter(|one| {
             one.number < own.number
                 && history.last_of(&one.log) == Some(one)
-                && one.mark.is_none()
+                && (one.mark.is_none() || is_lost(one))
                 && root(one) == root(own)
         });
         earlier.collect()

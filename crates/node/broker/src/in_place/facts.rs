@@ -9,7 +9,7 @@ use skep_config::BrokerConfig;
 use skep_dispatch::Brokers;
 use skep_engine::tables::facts::FactSet;
 use skep_protocol::values::Facts;
-use skep_protocol::{Actor, ActorKind, Command, FactsIntent, Feature, Key, PartitionId};
+use skep_protocol::{Actor, Command, FactsIntent, Feature, Key, PartitionId};
 use skep_recovery::facts::{FactSets, Partitions, Unmerged};
 use tokio::time::timeout;
 
@@ -19,8 +19,6 @@ use crate::BrokerError;
 const READ_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// How long a partition may take to merge a piece.
 const MERGE_TIMEOUT: Duration = Duration::from_secs(15);
-/// The actor of the cancellations that a repeated erasure causes.
-const ACTOR: &str = "restore";
 
 /// Reads what the last restore has kept.
 pub fn unmerged(config: &BrokerConfig) -> Result<Unmerged, BrokerError> {
@@ -36,11 +34,7 @@ pub async fn merge(router: &Router, partition: PartitionId, facts: Facts) -> Res
     if !router.view.feature_level().supports(Feature::Facts) {
         return Err("the cluster is below feature level 6".to_owned());
     }
-    let actor = (!facts.erasures.is_empty()).then(|| Actor {
-        kind: ActorKind::Client,
-        id: ACTOR.to_owned(),
-        tool: None,
-    });
+    let actor = (!facts.erasures.is_empty()).then(Actor::restore);
     let command = Command::new(Key::NONE, FactsIntent::Merge, facts).given_by(actor.map(Arc::new));
     match timeout(MERGE_TIMEOUT, Brokers::execute(router, partition, &command)).await {
         Ok(Ok(Ok(_))) => Ok(()),

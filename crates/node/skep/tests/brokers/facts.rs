@@ -235,6 +235,20 @@ fn facts_survive_a_restore_of_an_empty_cluster() {
 }
 
 #[test]
+fn facts_survive_an_empty_start_in_between() {
+    let (place, broker, customers) = single(1);
+    let before = customers.erase(&place);
+    assert_eq!(broker.stop(), Some(0));
+    place.lose_data();
+    let _broker = launch(&place);
+    place.insist(&["cluster", "accept-empty", "--yes"]);
+    place.take_backup(2);
+    place.skep(&["restore", "cluster", "--backupId=1", "--yes"]);
+    customers.assert_erased(&place, 3);
+    await_entries(&place, &before);
+}
+
+#[test]
 fn damaged_archive_is_reported_and_read_past() {
     let (place, broker, customers) = single(1);
     let port = port_of(&place);
@@ -375,16 +389,26 @@ fn audit_names_operators_variables_and_failed_sign_ins() {
     root.does(&[
         &format!("variables set {key} payout=900 iban=DE02"),
         "backup take 1 --wait",
+        "identity tenant create north",
+        "identity tenant assign north --user root",
         "backup take 2 --wait",
         "backup delete 2 --yes",
-        "restore cluster --backupId=1 --yes",
     ]);
+    eventually(|| {
+        let (_, told) = root.run("identity whoami");
+        told.contains("north").then_some(()).ok_or(told)
+    });
+    let all = r#"{"filter": {"processDefinitionId": "order"}}"#;
+    root.asks("POST /v2/process-instances/cancellation", all);
+    root.does(&["restore cluster --backupId=1 --yes"]);
     root.signs_in();
     User(&place, "root", "guess").run("identity whoami");
     User(&place, "a-mistyped-password", "guess").run("identity whoami");
 
     let expected = [
         ("root", "UPDATE VARIABLE", "iban, payout"),
+        ("root", "CREATE BATCH", "on timeline 1"),
+        ("restore", "CREATE TENANT", "north"),
         ("root", "TAKE_BACKUP", "Backup 1"),
         ("root", "DELETE_BACKUP", "Backup 2"),
         ("root", "RESTORE ", "To backup 1"),

@@ -85,7 +85,7 @@ impl User<'_> {
     }
 
     /// The answer of the REST API.
-    fn asks(self, request: &str, body: &str) -> Value {
+    pub fn asks(self, request: &str, body: &str) -> Value {
         let address = format!("127.0.0.1:{}", self.0.variable("SERVER_PORT"));
         let mut stream = TcpStream::connect(address).unwrap();
         let (basic, length) = (
