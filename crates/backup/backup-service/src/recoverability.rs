@@ -60,6 +60,7 @@ pub async fn assess(store: &dyn BlobStore, present: &Present) -> RecoveryStatus 
         status.timeline_began_ms = own.map_or(0, |own| own.began_ms);
         // Losses of single chunks are left to scrubbing.
         if let Some(base) = status.base_backup_id
+            && has_content(&recorded, base)
             && chunk?.is_none()
         {
             status = RecoveryStatus {
@@ -230,6 +231,14 @@ fn interruption(coverage: &Coverage, archives: &[Option<ArchiveProgress>]) -> Op
             is_missing
                 .then(|| format!("the log archive of partition {partition} lacks entry {reached}"))
         })
+}
+
+/// A backup of an empty state without an index has no chunks.
+fn has_content(recorded: &Recorded, backup: BackupId) -> bool {
+    let found = recorded.backups.iter().filter(|it| it.backup_id == backup);
+    found
+        .flat_map(|it| &it.details)
+        .any(|one| one.stored_bytes > Some(0) || one.index_bytes > Some(0))
 }
 
 fn lacks_index(recorded: &Recorded, coverage: &Coverage) -> bool {

@@ -31,6 +31,11 @@ fn with_exporter(mut place: Place) -> Place {
     );
     place.set("ZEEBE_BROKER_EXPORTERS_FILE_ARGS_FLUSHINTERVAL", "100ms");
     place.set("ZEEBE_BROKER_EXPORTERS_FILE_ARGS_MAXFILESIZE", "256KB");
+    let types = Vec::from_iter(skep_protocol::ValueType::ALL.iter().map(|it| it.name()));
+    place.set(
+        "ZEEBE_BROKER_EXPORTERS_FILE_ARGS_VALUETYPES",
+        &types.join(","),
+    );
     place
 }
 

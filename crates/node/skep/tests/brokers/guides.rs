@@ -263,6 +263,7 @@ macro_rules! guides {
 
 guides! {
     access_control: "access-control.md",
+    audit: "audit.md",
     backup_and_restore: "backup-and-restore.md",
     backup_disaster_recovery: "backup/disaster-recovery.md",
     backup_encryption: "backup/encryption.md",

@@ -27,6 +27,14 @@ fn flip(file: &Path) {
     fs::write(file, bytes).unwrap();
 }
 
+/// The next backup has the same state, but another index: that has the audit entry of the last one.
+fn flip_chunks_of_the_state(place: &Place) {
+    let chunks = backup_files(place, "chunks").into_iter();
+    chunks
+        .filter(|one| !one.to_string_lossy().contains(".index"))
+        .for_each(|one| flip(&one));
+}
+
 #[test]
 fn next_backup_is_restorable_after_lost_or_damaged_chunks() {
     let (place, broker) = with_instances();
@@ -43,9 +51,7 @@ fn next_backup_is_restorable_after_lost_or_damaged_chunks() {
     assert!(sound.contains("Backup 3 is sound"), "{sound}");
 
     // A flipped bit is only found by reading.
-    backup_files(&place, "chunks")
-        .iter()
-        .for_each(|one| flip(one));
+    flip_chunks_of_the_state(&place);
     let (code, text) = place.fails(&["backup", "verify", "3"]);
     assert!(
         code == 8 && text.contains("uploads the damaged content again"),
@@ -95,9 +101,7 @@ fn a_lost_cluster_is_not_confused_with_an_empty_one() {
 fn repair_takes_missing_chunks_from_the_running_cluster() {
     let (place, broker) = with_instances();
     place.skep(&["backup", "take", "1", "--wait"]);
-    backup_files(&place, "chunks")
-        .iter()
-        .for_each(|one| flip(one));
+    flip_chunks_of_the_state(&place);
     let (code, text) = place.fails(&["backup", "verify", "1", "--repair", "--store"]);
     assert_eq!(code, 8, "{text}");
     let mended = place.run(&["backup", "verify", "1", "--repair", "--json"]);
