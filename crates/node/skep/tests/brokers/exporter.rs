@@ -15,6 +15,7 @@ use crate::common::orders;
 use crate::common::restorable::files_below;
 use crate::common::small_disk::{SmallDisk, with_small_disks};
 use crate::common::{PAUSE, Place, SKEP, TIMEOUT, repository};
+use crate::sinks::control::export_all_types;
 use serde_json::Value;
 
 fn exports(place: &Place) -> PathBuf {
@@ -31,11 +32,7 @@ fn with_exporter(mut place: Place) -> Place {
     );
     place.set("ZEEBE_BROKER_EXPORTERS_FILE_ARGS_FLUSHINTERVAL", "100ms");
     place.set("ZEEBE_BROKER_EXPORTERS_FILE_ARGS_MAXFILESIZE", "256KB");
-    let types = Vec::from_iter(skep_protocol::ValueType::ALL.iter().map(|it| it.name()));
-    place.set(
-        "ZEEBE_BROKER_EXPORTERS_FILE_ARGS_VALUETYPES",
-        &types.join(","),
-    );
+    export_all_types(&mut place);
     place
 }
 

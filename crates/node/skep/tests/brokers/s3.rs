@@ -174,6 +174,7 @@ fn backup_over_https_needs_a_trusted_certificate() {
     };
     let s3 = S3::start_over_https(root.path(), &tls);
     let mut place = place_for(&format!("https://127.0.0.1:{}", s3.port), 1);
+    place.set("AWS_CA_BUNDLE", "");
     place.set("SSL_CERT_FILE", certificate_file.to_str().unwrap());
     let broker = place.start();
     deploy_and_start(&place, 7);

@@ -18,6 +18,7 @@ use crate::common::{PAUSE, Place, Running, SKEP, TIMEOUT, orders, request};
 const LIST: &str = "/actuator/exporters";
 
 const CLASS: &str = "ZEEBE_BROKER_EXPORTERS_FILE_CLASSNAME";
+pub const VALUE_TYPES: &str = "ZEEBE_BROKER_EXPORTERS_FILE_ARGS_VALUETYPES";
 const DIRECTORY: &str = "ZEEBE_BROKER_EXPORTERS_FILE_ARGS_DIRECTORY";
 
 /// The checkpoint of a stopped broker's exporter.
@@ -61,6 +62,12 @@ pub fn export_files(place: &mut Place) {
     let directory = place.directory.path().join("exports");
     place.set(CLASS, "JsonLinesExporter");
     place.set(DIRECTORY, directory.to_str().unwrap());
+}
+
+/// Includes the types that are exported only on request, so that positions have no gaps.
+pub fn export_all_types(place: &mut Place) {
+    let types = Vec::from_iter(skep_protocol::ValueType::ALL.iter().map(|it| it.name()));
+    place.set(VALUE_TYPES, &types.join(","));
 }
 
 /// The complete lines of partition 1, in the order in which they were written.
@@ -162,6 +169,7 @@ fn exporter_is_disabled_enabled_replayed_and_deleted() {
     place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
     place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUSINTERVAL", "500ms");
     export_files(&mut place);
+    export_all_types(&mut place);
     let broker = place.start();
     orders::deploy(&place);
     place.insist(&["backup", "take", "--wait"]);
@@ -210,6 +218,7 @@ fn exporter_is_disabled_enabled_replayed_and_deleted() {
 
     place.unset(CLASS);
     place.unset(DIRECTORY);
+    place.unset(VALUE_TYPES);
     let _broker = place.start();
     assert!(place.skep(&["exporters"]).contains("CONFIG_NOT_FOUND"));
     assert!(

@@ -10,7 +10,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::control::{await_gaps, export_files, exported_records};
+use super::control::{self, VALUE_TYPES, await_gaps, exported_records};
 use super::eventually;
 use crate::common::cluster::await_ready;
 use crate::common::orders::{create, deploy};
@@ -55,6 +55,11 @@ fn restore_in_place(place: &Place) {
     place.insist(&["backup", "take", "--wait"]);
     place.skep(&["restore", "cluster", "--backupId=latest", "--yes"]);
     await_ready(place);
+}
+
+fn export_files(place: &mut Place) {
+    control::export_files(place);
+    control::export_all_types(place);
 }
 
 fn remove_files(place: &Place) {
@@ -261,6 +266,7 @@ fn exporter_that_is_configured_again_after_a_restore_catches_up() {
     assert_eq!(broker.stop(), Some(0));
     place.unset("ZEEBE_BROKER_EXPORTERS_FILE_CLASSNAME");
     place.unset("ZEEBE_BROKER_EXPORTERS_FILE_ARGS_DIRECTORY");
+    place.unset(VALUE_TYPES);
     place.lose_data();
     place.skep(&["restore", "--backupId=9000000000000"]);
     let broker = place.start();

@@ -105,13 +105,13 @@ impl Documents {
     }
 }
 
-/// Every record up to the last one of the newest timeline, under the timeline that wrote it. Work
+/// Every position up to the last one of the newest timeline, under the timeline that wrote it. Work
 /// that a later timeline has abandoned is left out.
 fn ancestry(files: &Records) -> Vec<[i64; 3]> {
     let (mut required, mut ends) = (Vec::new(), BTreeMap::new());
     for &[partition, timeline, position] in files.keys().rev() {
         let end = ends.entry(partition).or_insert(position + 1);
-        required.extend((position < *end).then_some([partition, timeline, position]));
+        required.extend((position..*end).map(|position| [partition, timeline, position]));
         *end = position.min(*end);
     }
     required

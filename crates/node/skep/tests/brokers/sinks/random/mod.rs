@@ -58,6 +58,7 @@ impl Sinks {
         place.serve_rest();
         self.postgres.configure(place);
         self.search.configure(place);
+        super::control::export_all_types(place);
         let files = place.directory.path().join("exports");
         let mut set =
             |name: &str, value: &str| place.set(&format!("ZEEBE_BROKER_EXPORTERS_{name}"), value);
