@@ -10,11 +10,12 @@ use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD, Engine};
 use serde_json::{Value, json};
 use skep_tls::testkit::Authority;
 
+use super::export_files;
 use super::{Expected, await_error, await_reduced, configure};
 use crate::common::orders::{deploy, fill};
 use crate::common::{Place, free_port, free_port_block, repository, text_of};
+use crate::sinks::eventually;
 use crate::sinks::servers::Server;
-use crate::sinks::{eventually, export_files};
 
 /// The year 2100.
 const FAR_EXPIRY: u64 = 4_102_444_800;

@@ -23,6 +23,15 @@ fn identity(record: &Value) -> Identity {
     ["partitionId", "timeline", "position"].map(|name| record[name].as_i64().unwrap())
 }
 
+/// Sinks get these only on request. The files have them, since a new timeline begins with them.
+const ON_REQUEST: [&str; 4] = ["DOCUMENT", "IDENTITY", "FACTS", "AUDIT_ENTRY"];
+
+/// Adds the file exporter that [`Expected`] reads.
+pub fn export_files(place: &mut Place) {
+    super::export_files(place);
+    super::control::export_all_types(place);
+}
+
 /// Adds an exporter.
 fn configure(place: &mut Place, id: &str, class: &str, args: &[(&str, &str)]) {
     let prefix = format!("ZEEBE_BROKER_EXPORTERS_{}", id.to_uppercase());
@@ -102,7 +111,8 @@ impl Expected {
             *end = id[2].min(*end);
             survives
         });
-        Expected(surviving.collect())
+        let is_pushed = |record: &Value| ON_REQUEST.iter().all(|it| record["valueType"] != *it);
+        Expected(surviving.filter(|(_, record)| is_pushed(record)).collect())
     }
 
     /// The number of records, and the highest partition and timeline.

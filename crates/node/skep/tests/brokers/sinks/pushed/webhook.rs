@@ -8,12 +8,13 @@ use skep_bpmn::builder::ProcessBuilder;
 use skep_tls::testkit::Authority;
 use skep_tls::{Acceptor, Identity, Protocol};
 
+use super::export_files;
 use super::receiver::{ACCEPT, Mode, Receiver, SECRET};
 use super::{Expected, await_error, await_reduced, configure};
 use crate::common::cluster::await_ready;
 use crate::common::orders::{create, deploy, fill};
 use crate::common::{Place, Running, free_port, repository};
-use crate::sinks::{eventually, export_files};
+use crate::sinks::eventually;
 use crate::standby::primary;
 
 const OTHER_SECRET: &str = "whsec_YW5vdGhlciBzZWNyZXQgb2YgdGhlIHRlc3Rz";
