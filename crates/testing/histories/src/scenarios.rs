@@ -57,6 +57,8 @@ pub enum Scenario {
     Scaling,
     /// New brokers replace the only one; consecutive seeds disturb it differently, and odd ones have no archive
     Replacement,
+    /// The same, and all brokers are killed before the first step of each change
+    KilledReplacement,
     /// A change is requested as soon as a new cluster listens; odd seeds have three brokers
     FirstChange,
     /// A promoted standby grows beside spare brokers that start as standbys, and is killed
@@ -110,7 +112,10 @@ pub fn settings(scenario: Scenario, seed: u64) -> Settings {
             1
         },
         has_default_intervals: matches!(scenario, Scenario::Costs | Scenario::Progress),
-        continuous: !matches!(scenario, Scenario::Replacement) || seed.is_multiple_of(2),
+        continuous: !matches!(
+            scenario,
+            Scenario::Replacement | Scenario::KilledReplacement
+        ) || seed.is_multiple_of(2),
         index_backup: true,
         holds_level: matches!(scenario, Scenario::Regression)
             && crate::regressions::steps(seed)
@@ -182,6 +187,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::Costs => vec![standby],
         Scenario::Scaling
         | Scenario::Replacement
+        | Scenario::KilledReplacement
         | Scenario::SpareStandbys
         | Scenario::LatePeers
         | Scenario::FormerVolumes
@@ -235,6 +241,9 @@ fn changes(scenario: Scenario, standby: Operation, seed: u64) -> Vec<Operation> 
             resize(3, 0),
         ],
         Scenario::Replacement => vec![Backup, scale(Change::Excursion)],
+        Scenario::KilledReplacement => {
+            vec![Backup, Scale(Change::Excursion, Disturbance::KillAllFirst)]
+        }
         _ => vec![
             standby,
             resize(3, 1),

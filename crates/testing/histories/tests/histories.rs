@@ -85,8 +85,8 @@ fn sole_voter_keeps_its_data_while_it_waits_to_start() {
 /// Broker 0 is removed, and returns as the only broker before it has read the backup store.
 #[test]
 fn returning_broker_does_not_take_its_cluster_for_a_clone() {
-    let trace = assert_passes("--seed=6509321 --verbose");
-    assert!(trace.contains(r#"KillAll before {"operation":"BROKER_ADD","brokerId":0}"#));
+    let trace = assert_passes("--scenario=killed-replacement --seed=1 --verbose");
+    assert!(trace.contains(r#"KillAllFirst before {"operation":"BROKER_ADD","brokerId":0}"#));
 }
 
 /// The only replica moves to another broker, and the former one is deleted while a backup runs.

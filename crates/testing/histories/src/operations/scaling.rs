@@ -57,6 +57,8 @@ pub enum Disturbance {
     BrokenDisks,
     /// Broker 0 is killed before the first step. Only a scenario chooses this.
     KillFirst,
+    /// The same for all brokers.
+    KillAllFirst,
     /// The standby takes over, if there is one.
     Switchover,
 }
@@ -334,7 +336,7 @@ impl World {
         };
         let steps = plan["plannedChanges"].as_array().map_or(0, Vec::len);
         let mut due = Some(match disturbance {
-            Disturbance::KillFirst => 0,
+            Disturbance::KillFirst | Disturbance::KillAllFirst => 0,
             _ => self.random.random_range(0..steps.max(1)),
         });
         let is_calm = matches!(disturbance, Disturbance::None | Disturbance::Backup)
@@ -471,7 +473,7 @@ impl World {
             }
             Disturbance::KillOne => Vec::from_iter(running.choose(&mut self.random).copied()),
             Disturbance::KillFirst => vec![0],
-            Disturbance::KillAll => running,
+            Disturbance::KillAll | Disturbance::KillAllFirst => running,
             Disturbance::LoseVolume | Disturbance::DeadNewcomer => {
                 Vec::from_iter(new.last().copied())
             }
