@@ -12,7 +12,7 @@ use skep_exporter::file::{FileExporter, FileOptions};
 use skep_exporter::{ExportError, Filter, SinkKind, Source, Worker};
 
 use skep_opensearch::SearchSink;
-use skep_protocol::TimelineName;
+use skep_protocol::{TimelineName, ValueType};
 use skep_push::kafka::KafkaSink;
 use skep_push::webhook::WebhookSink;
 use skep_push::{ArgumentError, Origin, PushExporter, PushSink};
@@ -136,7 +136,7 @@ impl Configured {
             }
             Sink::Search(sink, interval) => {
                 let exporter = Box::new(sink.exporter(source.partition));
-                Worker::new(source, exporter, Filter::default(), *interval)
+                Worker::new(source, exporter, all_value_types(), *interval)
             }
             Sink::Traces(sink) => {
                 let interval = skep_traces::limits::FLUSH_INTERVAL;
@@ -229,4 +229,10 @@ fn create_lock(directory: &Path, path: &Path) -> Result<File, String> {
         )
     })?;
     File::create(path).map_err(|error| format!("create {}: {error}", path.display()))
+}
+
+/// For a sink that has its own selection, which may include the types that are off by default.
+fn all_value_types() -> Filter {
+    let names = Vec::from_iter(ValueType::ALL.iter().map(|it| it.name().to_owned()));
+    Filter::of_names(&[], &names).expect("these are the names of value types")
 }
