@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use skep_protocol::{Command, Feature, Intent, PartitionId};
+use skep_protocol::{Command, Feature, Intent, PartitionId, RecordValue};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -63,9 +63,7 @@ impl FactsGate {
         partition: PartitionId,
         command: &Command,
     ) -> bool {
-        // The identity waits too: its audit entries need the new keys.
-        let is_recovery = matches!(command.intent, Intent::Facts(_) | Intent::Scale(_));
-        is_recovery || self.wait(view, |all| !all.contains_key(&partition)).await
+        is_recovery(command) || self.wait(view, |all| !all.contains_key(&partition)).await
     }
 
     /// The same for a search.
@@ -85,5 +83,38 @@ impl FactsGate {
             || timeout(WAIT, self.waiting.subscribe().wait_for(is_ready))
                 .await
                 .is_ok()
+    }
+}
+
+/// Whether a command is needed to open the gate. The identity and other audit entries wait, since
+/// they need the new keys that a source brings.
+fn is_recovery(command: &Command) -> bool {
+    match &command.value {
+        RecordValue::Facts(facts) => facts.source.is_some() || facts.audit_entries.is_empty(),
+        _ => matches!(command.intent, Intent::Scale(_)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use skep_protocol::values::{AuditEntry, FactSource, Facts};
+    use skep_protocol::{FactsIntent, Key};
+
+    use super::*;
+
+    #[test]
+    fn audit_entries_wait_for_the_new_keys() {
+        let passes = |source, audit_entries| {
+            let facts = Facts {
+                source,
+                audit_entries,
+                ..Facts::default()
+            };
+            is_recovery(&Command::new(Key::NONE, FactsIntent::Merge, facts))
+        };
+        let entry = || vec![AuditEntry::default()];
+        assert!(!passes(None, entry()));
+        assert!(passes(Some(FactSource::default()), entry()));
+        assert!(passes(None, Vec::new()));
     }
 }
