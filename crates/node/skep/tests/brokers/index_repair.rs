@@ -14,6 +14,14 @@ use crate::history_segments::{deploy, orders};
 use crate::search::damage;
 use crate::sinks::servers::eventually;
 
+/// An index that has just been replaced is unavailable until it is open.
+fn await_searches(port: u16) {
+    eventually(|| {
+        let (status, answer) = request(port, "POST", "/v2/process-instances/search", "{}");
+        (status != 503).then_some(()).ok_or(answer)
+    });
+}
+
 #[test]
 fn damaged_index_is_rebuilt_from_a_backup_and_the_log_archive() {
     let mut place = Place::new(1);
@@ -32,6 +40,7 @@ fn damaged_index_is_rebuilt_from_a_backup_and_the_log_archive() {
     let mut broker = place.start();
     broker.line("the index was rebuilt from a backup and the log archive");
     await_health(&place, "HISTORY_", false);
+    await_searches(port);
     assert_eq!(everything(port), expected);
     assert!(
         !place
@@ -99,6 +108,7 @@ fn history_that_was_given_up_returns_with_a_replica() {
     (0..2).for_each(|at| await_health(&places[at], "HISTORY_LOST", true));
     let _with = places[2].start();
     (0..2).for_each(|at| await_health(&places[at], "HISTORY_", false));
+    await_searches(ports[0]);
     assert_eq!(everything(ports[0]), expected);
 }
 
