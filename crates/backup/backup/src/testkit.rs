@@ -56,6 +56,8 @@ pub enum Bug {
     AbsentNotAwaited,
     /// A broker forgets the history that a restore has deferred.
     DeferredForgotten,
+    /// The audit entries of abandoned work are not merged.
+    AbandonedForgotten,
 }
 
 thread_local! {

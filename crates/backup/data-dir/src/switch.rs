@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use skep_backup::RestoreError;
 
-use crate::control;
+use crate::control::{self, read_store_owner};
 use crate::facts::KeptFacts;
 use crate::files::{bytes_below, create_synced, move_synced, names, remove_synced};
 use crate::generation::{DISCARDED, KEPT, NEXT, Places, Replacement};
@@ -177,6 +177,17 @@ impl Places {
             .iter()
             .flat_map(|root| std::fs::read_dir(root.join(KEPT)));
         kept.flatten().flatten().map(|it| it.path()).collect()
+    }
+
+    /// The folders of the kept generations that have written a log.
+    pub fn kept_of_log(&self, log: &str) -> Vec<Places> {
+        let ids = names(&self.data.join(KEPT)).unwrap_or_default();
+        let folders = ids.iter().map(|id| Places {
+            data: Places::kept_in(&self.data, id),
+            index: self.index.as_ref().map(|root| Places::kept_in(root, id)),
+        });
+        let is_of_log = |it: &Places| read_store_owner(&it.data).is_some_and(|it| it.key == log);
+        folders.filter(is_of_log).collect()
     }
 
     /// Whether the data from before an in-place restore is kept.

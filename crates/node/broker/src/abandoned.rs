@@ -1,4 +1,4 @@
-//! Lets each leader merge the facts and audit entries of abandoned timelines from the backup store:
+//! Lets each leader merge the facts and audit entries of abandoned timelines:
 //! `docs/internals/decisions/facts.md`.
 //!
 //! **Invariant**: a log is marked as merged up to a position only after all of its facts up to
@@ -10,18 +10,22 @@ use std::time::Duration;
 
 use serde_json::json;
 use skep_backup::RetryPolicy;
-use skep_backup::history::{Ancestry, Extent, Head, Recorded, Timeline};
+use skep_backup::history::{Abandoned, Ancestry, Extent, Head, Recorded};
+use skep_backup::testkit::Bug;
 use skep_backup_service::store::OwnedStore;
 use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
 use skep_consumers::exporters::Exporters;
-use skep_consumers::temporary::audit::{AbandonedWork, AuditReader, Read};
+use skep_consumers::temporary::audit::{AbandonedWork, AuditReader, KeptIndex, Read};
 use skep_engine::tables::facts::{FactSet, merged_until, pieces};
 use skep_ownership::Access;
+use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::values::{AuditEntry, FactSource, Facts};
-use skep_protocol::{Feature, PartitionId, Position};
+use skep_protocol::{Feature, Key, PartitionId, Position};
 use skep_recovery::facts::stored;
+use skep_recovery::in_place::places;
 use skep_system::clock::now_ms;
+use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
@@ -54,6 +58,17 @@ struct Merger {
     router: Arc<Router>,
     exporters: Arc<Exporters>,
     store: Arc<OwnedStore>,
+}
+
+/// One partition of an abandoned log.
+struct Source {
+    abandoned: Abandoned,
+    /// The partition that records how far it is merged: the same, or the first if the cluster lacks it.
+    reader: PartitionId,
+    /// Whether its keys and versions are those of this cluster.
+    has_facts: bool,
+    /// The audit entries of higher partitions belong to the first one.
+    partition_count: u32,
 }
 
 impl Merger {
@@ -128,65 +143,103 @@ impl Merger {
             if merged.get(&partition) == Some(&head.revision) {
                 continue;
             }
-            let own = Ancestry {
+            let own = |partition| Ancestry {
                 store: store.clone(),
                 history: head.history.clone(),
                 log: log.clone(),
                 partition: skep_backup::PartitionId(partition),
             };
-            for other in own.predecessors() {
-                self.merge_log(&own, other, &recorded).await?;
-            }
+            Box::pin(self.merge_partition(PartitionId(partition), own, &recorded)).await?;
             merged.insert(partition, head.revision);
         }
         Ok(())
     }
 
-    async fn merge_log(
+    async fn merge_partition(
         &self,
-        own: &Ancestry,
-        other: &Timeline,
+        reader: PartitionId,
+        ancestry_of: impl Fn(u32) -> Ancestry,
         recorded: &Recorded,
     ) -> Result<(), String> {
-        let (partition, log) = (PartitionId(own.partition.0), other.log.clone());
-        let Some(mut abandoned) = own.abandoned(other).await.map_err(text)? else {
-            return Ok(());
+        let own = ancestry_of(reader.0);
+        let count = self.router.view.topology().partition_count();
+        let predecessors = own.predecessors().into_iter().map(|it| (it, true));
+        let substitutes = own.substitutes().into_iter().map(|it| (it, false));
+        for (other, is_related) in Vec::from_iter(predecessors.chain(substitutes)) {
+            let source = |abandoned, has_facts| Source {
+                abandoned,
+                reader,
+                has_facts,
+                partition_count: own.fewest_partitions_after(other).unwrap_or(count),
+            };
+            let abandoned = match is_related {
+                true => own.abandoned(other).await.map_err(text)?,
+                false => Some(own.whole(other)),
+            };
+            if let Some(abandoned) = abandoned {
+                self.merge_log(source(abandoned, is_related), recorded)
+                    .await?;
+            }
+            for lacking in (count + 1..).take_while(|_| reader == DEPLOYMENT_PARTITION) {
+                let source = source(ancestry_of(lacking).whole(other), false);
+                if self.merge_log(source, recorded).await? <= Position(0) {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the position up to which it is merged.
+    async fn merge_log(&self, source: Source, recorded: &Recorded) -> Result<Position, String> {
+        let Source {
+            mut abandoned,
+            reader,
+            ..
+        } = source;
+        let (log, timeline) = (abandoned.archive.log.clone(), abandoned.timeline);
+        let partition = PartitionId(abandoned.archive.partition.0);
+        let id = match partition == reader {
+            true => log.clone(),
+            false => format!("{log}/{partition}"),
         };
-        let after = abandoned
-            .after
-            .max(self.merged_until(partition, &log).await?);
+        let after = abandoned.after.max(self.merged_until(reader, &id).await?);
         abandoned.after = after;
         let mut facts = FactSet::new(partition);
-        let Extent { end, has_gap } = stored::read(abandoned, recorded, &mut facts)
-            .await
-            .map_err(text)?;
-        if end <= after && !has_gap {
-            return Ok(());
+        let read = stored::read(abandoned, recorded, &mut facts).await;
+        let Extent { end, gap } = read.map_err(text)?;
+        let (places, of_log) = (places(&self.config), log.clone());
+        let kept = spawn_blocking(move || KeptIndex::find(&places, &of_log, partition)).await;
+        let kept = kept.map_err(text)?.filter(|it| it.position > after);
+        let kept_until = kept.as_ref().map_or(Position::NONE, |it| it.position);
+        let (end, gap) = (end.max(kept_until), gap.filter(|gap| *gap > kept_until));
+        if end <= after && gap.is_none() {
+            return Ok(after);
         }
-        for piece in facts.into_pieces() {
-            merge(&self.router, partition, piece).await?;
+        for piece in facts.into_pieces().into_iter().filter(|_| source.has_facts) {
+            merge(&self.router, reader, piece).await?;
         }
-        let work = AbandonedWork {
-            log: log.clone(),
-            timeline: other.number,
-            after,
-            end,
-        };
-        let mut loss = has_gap.then(|| "its log archive has a gap or a damaged segment".to_owned());
-        if end > after {
-            loss = self.merge_audit(partition, work).await?.or(loss);
+        let mut loss = gap.map(|_| "its log archive has a gap or a damaged segment".to_owned());
+        if end > after && !Bug::AbandonedForgotten.is_planted() {
+            let work = AbandonedWork {
+                log,
+                timeline,
+                after,
+                end,
+                kept,
+            };
+            let merged = self.merge_audit((reader, partition), work, source.partition_count);
+            loss = loss.or(merged.await?);
         }
         let done = Facts {
-            audit_entries: Vec::from_iter(
-                loss.map(|it| lost_entries(other.number, partition, &it)),
-            ),
+            audit_entries: Vec::from_iter(loss.map(|it| lost_entries(timeline, partition, &it))),
             source: Some(FactSource {
-                id: log,
+                id,
                 position: end.0,
             }),
             ..Facts::default()
         };
-        merge(&self.router, partition, done).await
+        merge(&self.router, reader, done).await.map(|()| end)
     }
 
     async fn merged_until(&self, partition: PartitionId, log: &str) -> Result<Position, String> {
@@ -197,66 +250,65 @@ impl Merger {
         Ok(position.map_or(Position::NONE, Position))
     }
 
-    /// Returns why the store lacks the entries, if it does.
+    /// Returns why entries are lost, if some are.
     async fn merge_audit(
         &self,
-        partition: PartitionId,
+        (reader, partition): (PartitionId, PartitionId),
         work: AbandonedWork,
+        partition_count: u32,
     ) -> Result<Option<String>, String> {
         let Some(indexes) = self.router.local.role.indexes() else {
             return Ok(None);
         };
-        // The temporary index links the segments of the complete one instead of fetching them.
-        let index = || {
-            indexes
-                .all()
-                .into_iter()
-                .find(|it| it.0 == partition)?
-                .1
-                .index()
-        };
-        if index().is_none_or(|index| index.is_restoring()) {
-            return Err(format!(
-                "the history of partition {partition} is not complete"
-            ));
-        }
         let (timeline, parts) = (work.timeline, (&*self.exporters, &**indexes));
-        let reader = AuditReader::new(&self.config, (partition, work), parts);
-        let (mut reader, mut count) = (reader.ok_or("the index has stopped")?, 0);
+        let mut reader = AuditReader::new(&self.config, (reader, partition), work, parts)?;
+        let (partition, mut count) = (partition.0, 0);
         loop {
-            let reading = tokio::task::spawn_blocking(move || (reader.read(), reader));
+            let reading = spawn_blocking(move || (reader.read(), reader));
             let read;
             (read, reader) = reading.await.map_err(text)?;
-            let partition_id = partition.0;
             match read? {
                 Read::Entries(entries) => {
                     count += entries.len();
-                    for audit_entries in pieces(entries) {
-                        let facts = Facts {
-                            audit_entries,
-                            ..Facts::default()
-                        };
-                        merge(&self.router, partition, facts).await?;
-                    }
+                    self.send(entries, partition_count).await?;
                 }
                 Read::End => {
                     info!(
-                        partition = partition_id,
+                        partition,
                         timeline, count, "merged the audit entries of an abandoned timeline"
                     );
                     return Ok(None);
                 }
                 Read::Lost(reason) => {
                     warn!(
-                        partition = partition_id,
-                        timeline,
-                        reason,
-                        "the store lacks the audit entries of an abandoned timeline"
+                        partition,
+                        timeline, reason, "audit entries of an abandoned timeline are lost"
                     );
                     return Ok(Some(reason));
                 }
             }
         }
+    }
+
+    /// Sends each entry to the partition that its key names, or else to the first.
+    async fn send(&self, entries: Vec<AuditEntry>, partition_count: u32) -> Result<(), String> {
+        let mut by_partition = BTreeMap::<_, Vec<_>>::new();
+        for entry in entries {
+            let own = u32::try_from(Key(entry.key).partition()).ok();
+            let own = own.filter(|it| *it <= partition_count).map(PartitionId);
+            let partition = own.unwrap_or(DEPLOYMENT_PARTITION);
+            by_partition.entry(partition).or_default().push(entry);
+        }
+        for (partition, entries) in by_partition {
+            for audit_entries in pieces(entries) {
+                let facts = Facts {
+                    audit_entries,
+                    ..Facts::default()
+                };
+                merge(&self.router, partition, facts).await?;
+            }
+        }
+        Ok(())
     }
 }
 

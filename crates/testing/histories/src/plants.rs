@@ -21,7 +21,7 @@ const fn plant(name: &'static str, bug: Bug) -> Plant {
     }
 }
 
-pub static PLANTS: [Plant; 28] = [
+pub static PLANTS: [Plant; 29] = [
     Plant {
         name: "early-vote",
         bug: None,
@@ -79,4 +79,5 @@ pub static PLANTS: [Plant; 28] = [
     plant("damage-costs-history", Bug::DamageCostsHistory),
     plant("absent-not-awaited", Bug::AbsentNotAwaited),
     plant("deferred-forgotten", Bug::DeferredForgotten),
+    plant("abandoned-forgotten", Bug::AbandonedForgotten),
 ];

@@ -24,6 +24,7 @@ const INDEX_DAMAGE: Operation = Damage {
     object: Object::IndexChunk,
     deletes: false,
 };
+const REVERSION: Operation = Replace([Volume::Reverted; 3]);
 const DELAYED_STANDBY: Operation = AddStandby {
     brokers: 1,
     delay_ms: 5_000,
@@ -33,6 +34,8 @@ const DELAYED_STANDBY: Operation = AddStandby {
 pub enum Scenario {
     RepeatedRestore,
     Rollback,
+    /// A backup from before a rollback of volumes is restored, and no log archive shows the rollback
+    UnarchivedRollback,
     Copies,
     LastReplica,
     AbandonedWork,
@@ -112,10 +115,11 @@ pub fn settings(scenario: Scenario, seed: u64) -> Settings {
             1
         },
         has_default_intervals: matches!(scenario, Scenario::Costs | Scenario::Progress),
-        continuous: !matches!(
-            scenario,
-            Scenario::Replacement | Scenario::KilledReplacement
-        ) || seed.is_multiple_of(2),
+        continuous: match scenario {
+            Scenario::Replacement | Scenario::KilledReplacement => seed.is_multiple_of(2),
+            Scenario::UnarchivedRollback => false,
+            _ => true,
+        },
         index_backup: true,
         holds_level: matches!(scenario, Scenario::Regression)
             && crate::regressions::steps(seed)
@@ -153,6 +157,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
             Replace([Volume::Late, Volume::Lagging, Volume::RestoredAgain]),
         ],
         Scenario::Rollback => vec![Replace([Volume::RolledBack; 3])],
+        Scenario::UnarchivedRollback => vec![Backup, REVERSION, Backup, restore(1)],
         Scenario::Copies => vec![
             second(Origin::Backup, Purpose::Accident),
             second(Origin::Clone, Purpose::Drill),

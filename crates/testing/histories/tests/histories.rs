@@ -240,6 +240,9 @@ fn planted_losses_of_history_are_found() {
     ] {
         assert_finds(scenario, &[(bug, "history")]);
     }
+    for scenario in ["abandoned-work", "unarchived-rollback"] {
+        assert_finds(scenario, &[("abandoned-forgotten", "audit")]);
+    }
 }
 
 #[test]

@@ -99,6 +99,10 @@ impl Indexes {
         }
         let mut all: Vec<PartitionId> = (1..=count).map(PartitionId).collect();
         narrow(condition, &mut all);
+        if entity == Entity::AuditLog && all.first() != Some(&DEPLOYMENT_PARTITION) {
+            // It has the entries of the partitions that a restore has dropped.
+            all.insert(0, DEPLOYMENT_PARTITION);
+        }
         Ok(all)
     }
 
@@ -246,11 +250,14 @@ impl Indexes {
         key: i64,
         also: &[&str],
     ) -> Result<Option<String>, Problem> {
-        let Some(partition) = self.partition_of(entity, key)? else {
-            return Ok(None);
-        };
-        let condition = Condition::is(entity.schema().fields[0].name, key);
-        self.first(partition, entity, condition, also).await
+        let first = (entity == Entity::AuditLog).then_some(DEPLOYMENT_PARTITION);
+        for partition in self.partition_of(entity, key)?.into_iter().chain(first) {
+            let condition = Condition::is(entity.schema().fields[0].name, key);
+            if let Some(row) = self.first(partition, entity, condition, also).await? {
+                return Ok(Some(row));
+            }
+        }
+        Ok(None)
     }
 
     /// The values of the row with this key, or the problem that there is none.

@@ -5,6 +5,7 @@ use skep_protocol::Position;
 
 use super::{Ancestry, Cause, Recorded, Timeline};
 use crate::format::manifest::PartitionManifest;
+use crate::ids::{BackupId, PartitionId};
 use crate::inventory::status::BackupState;
 use crate::restore_error::RestoreError;
 use crate::retry::RetryPolicy;
@@ -15,16 +16,16 @@ pub struct Abandoned {
     pub archive: Ancestry,
     /// The number of the last timeline that wrote it.
     pub timeline: u32,
-    /// The last position that is not abandoned.
+    /// No record up to this position is abandoned.
     pub after: Position,
 }
 
 /// How far [`Abandoned::read`] got.
 pub struct Extent {
-    /// The last position before the first gap, or the last of all.
+    /// The last position.
     pub end: Position,
-    /// Whether records are absent or damaged.
-    pub has_gap: bool,
+    /// The position before the first records that are absent or damaged.
+    pub gap: Option<Position>,
 }
 
 impl Recorded {
@@ -33,17 +34,47 @@ impl Recorded {
         let mut bases = self.bases.all.iter();
         bases.any(|base| base.log.as_deref() == Some(log))
     }
+
+    /// The completed backups of a partition in a log, with their positions.
+    pub fn backups_of(
+        &self,
+        log: &str,
+        partition: PartitionId,
+    ) -> impl Iterator<Item = (Position, BackupId)> {
+        let is_base = move |id| {
+            let mut bases = self.bases.all.iter();
+            bases.any(|base| base.id == id && !base.damaged && base.log.as_deref() == Some(log))
+        };
+        let completed = (self.backups.iter())
+            .filter(move |one| one.state == BackupState::Completed && is_base(one.backup_id));
+        completed.filter_map(move |one| {
+            let part = one.details.iter().find(|it| it.partition == partition)?;
+            let position = Position(part.checkpoint_position?.cast_signed());
+            Some((position, one.backup_id))
+        })
+    }
 }
 
 impl Ancestry {
-    /// The earlier logs of the same cluster, the newest first. The side of a fork that nobody has
-    /// chosen may be a test copy, whose deletions must not reach production.
+    /// The earlier logs of the same cluster, the newest first.
     pub fn predecessors(&self) -> Vec<&Timeline> {
+        self.earlier(|own, root| root == own)
+    }
+
+    /// The logs of the clusters that have started empty, and have stood in for this one until it was
+    /// restored.
+    pub fn substitutes(&self) -> Vec<&Timeline> {
+        self.earlier(|own, root| root.cause == Cause::EmptyStart && root.number > own.number)
+    }
+
+    /// The earlier logs whose first ancestor is related to that of this one. The side of a fork that
+    /// nobody has chosen may be a test copy, whose deletions must not reach production.
+    fn earlier(&self, is_related: impl Fn(&Timeline, &Timeline) -> bool) -> Vec<&Timeline> {
         let history = &self.history;
         let Some(own) = history.last_of(&self.log) else {
             return Vec::new();
         };
-        let root = |of| history.descent(of).last();
+        let root = |of| history.descent(of).last().unwrap_or(of);
         // An empty start marks the log before it, which was production until then.
         let is_lost = |one: &Timeline| {
             let next = history.get(one.number + 1);
@@ -53,35 +84,57 @@ impl Ancestry {
             one.number < own.number
                 && history.last_of(&one.log) == Some(one)
                 && (one.mark.is_none() || is_lost(one))
-                && root(one) == root(own)
+                && is_related(root(own), root(one))
         });
         earlier.collect()
     }
 
-    /// The part of a predecessor's log that this one lacks; `None` if the store no longer shows where
-    /// that begins.
-    pub async fn abandoned(&self, other: &Timeline) -> Result<Option<Abandoned>, RestoreError> {
-        let view = |log: &str| Ancestry {
+    /// The least number of partitions with which this log, or an ancestor, was restored after another
+    /// log had ended.
+    pub fn fewest_partitions_after(&self, other: &Timeline) -> Option<u32> {
+        let later = self.chain(&self.log).into_iter();
+        let later = later.filter(|first| first.number > other.number);
+        let counts = later.filter_map(|first| Some(first.origin.as_ref()?.partition_count));
+        counts.filter(|count| *count > 0).min()
+    }
+
+    fn seen_from(&self, log: &str) -> Ancestry {
+        Ancestry {
             store: self.store.clone(),
             history: self.history.across_rollbacks(),
             log: log.to_owned(),
             partition: self.partition,
-        };
-        let (own, archive) = (view(&self.log), view(&other.log));
+        }
+    }
+
+    /// All of another log.
+    pub fn whole(&self, other: &Timeline) -> Abandoned {
+        Abandoned {
+            archive: self.seen_from(&other.log),
+            timeline: other.number,
+            after: Position(0),
+        }
+    }
+
+    /// The part of a predecessor's log that this one may lack; `None` if the store no longer shows
+    /// where that begins.
+    pub async fn abandoned(&self, other: &Timeline) -> Result<Option<Abandoned>, RestoreError> {
+        let (own, whole) = (self.seen_from(&self.log), self.whole(other));
         let mut after = own.agreement(&other.log).await?;
+        let (ours, theirs) = (own.chain(&own.log), own.chain(&other.log));
+        let is_common = |one: &&&Timeline| ours.contains(one) && theirs.contains(one);
+        let mut diverged = ours.iter().chain(&theirs).filter(|one| !is_common(one));
+        if after.is_none() && diverged.any(|one| one.rollback.is_some()) {
+            // Only the log archive shows at which position volumes were copied.
+            return Ok(Some(whole));
+        }
         // Retention may have removed the branch points on the other side.
-        let mut all = self.history.all().iter().rev();
         if after.is_none()
-            && let Some(common) =
-                all.find(|one| own.descends_from(&one.log) && archive.descends_from(&one.log))
+            && let Some(common) = ours.iter().find(is_common)
         {
             after = own.agreement(&common.log).await?;
         }
-        Ok(after.map(|after| Abandoned {
-            archive,
-            timeline: other.number,
-            after,
-        }))
+        Ok(after.map(|after| Abandoned { after, ..whole }))
     }
 }
 
@@ -99,17 +152,8 @@ impl Abandoned {
             partition,
             ..
         } = &self.archive;
-        let is_base = |id| {
-            let mut bases = recorded.bases.all.iter();
-            bases.any(|base| base.id == id && !base.damaged && base.log.as_ref() == Some(log))
-        };
-        let completed = (recorded.backups.iter())
-            .filter(|one| one.state == BackupState::Completed && is_base(one.backup_id));
-        let newest = completed.filter_map(|one| {
-            let part = one.details.iter().find(|it| it.partition == *partition)?;
-            Some((part.checkpoint_position?.cast_signed(), one.backup_id))
-        });
-        let Some((_, id)) = newest.max().filter(|newest| newest.0 > self.after.0) else {
+        let newest = recorded.backups_of(log, *partition).max();
+        let Some((_, id)) = newest.filter(|newest| newest.0 > self.after) else {
             return Ok(None);
         };
         let read = PartitionManifest::read(&**store, id, *partition, retry).await?;
@@ -130,8 +174,8 @@ impl Abandoned {
             }
         }
         Ok(Extent {
-            end: reader.gap().unwrap_or(end),
-            has_gap: reader.gap().is_some(),
+            end,
+            gap: reader.gap(),
         })
     }
 }

@@ -68,7 +68,7 @@ pub struct AncestryReader {
 
 impl Ancestry {
     /// The first timeline of a log and of each log that it descends from.
-    fn chain(&self, log: &str) -> Vec<&Timeline> {
+    pub(super) fn chain(&self, log: &str) -> Vec<&Timeline> {
         let history = &self.history;
         let parent = |first: &&Timeline| history.first_of(&history.get(first.parent?)?.log);
         successors(history.first_of(log), parent).collect()

@@ -42,14 +42,14 @@ async fn of_predecessors(own: Ancestry, recorded: &Recorded) -> Result<FactSet, 
             read(abandoned, recorded, &mut facts).await?;
         }
         // It had merged the facts of its own predecessors before it took a backup.
-        if recorded.has_backup_of(&other.log) {
+        if (recorded.backups_of(&other.log, own.partition).next()).is_some() {
             break;
         }
     }
     Ok(facts)
 }
 
-/// Adds the facts of abandoned work, and returns how far that is complete.
+/// Adds the facts of abandoned work, and returns how far the store has that.
 pub async fn read(
     abandoned: Abandoned,
     recorded: &Recorded,
@@ -70,12 +70,12 @@ pub async fn read(
     }
     let visit = |entry: &Bytes| of_batch(entry, facts);
     let extent = abandoned.read(after, visit).await?;
-    if extent.has_gap {
+    if let Some(gap) = extent.gap {
         warn!(
             partition,
             timeline,
-            position = extent.end.0,
-            "the log archive of an abandoned timeline has a gap; its erasures and versions, and the later audit entries, are lost"
+            position = gap.0,
+            "the log archive of an abandoned timeline has a gap; the store lacks the erasures, versions and audit entries in it"
         );
     }
     Ok(extent)

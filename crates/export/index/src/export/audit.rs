@@ -1,5 +1,7 @@
 //! Reads the audit entries of an abandoned timeline, for the partition that replaces it.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Map, Value};
 use skep_protocol::values::AuditEntry;
 use skep_protocol::{Key, Position};
@@ -9,11 +11,12 @@ use super::{Cell, Changes, RowRef};
 use crate::IndexError;
 
 impl Changes {
-    /// The next entries after the key `cursor` that were added after a position, marked as work of
-    /// `timeline`. Advances the cursor; `None` at the end.
+    /// The next entries after the key `cursor` that were added after a position and that `present`
+    /// lacks, marked as work of `timeline`. Advances the cursor; `None` at the end.
     pub fn audit_entries(
         &self,
         (after, timeline): (Position, u32),
+        present: &Changes,
         cursor: &mut i64,
     ) -> Result<Option<Vec<AuditEntry>>, IndexError> {
         let table = self.rows_after(Entity::AuditLog, *cursor)?;
@@ -21,8 +24,34 @@ impl Changes {
             return Ok(None);
         };
         *cursor = last.key();
-        let later = table.rows().filter(|row| position(*row) > after.0);
-        Ok(Some(later.map(|row| entry(row, timeline)).collect()))
+        let mut new = Vec::from_iter(table.rows().filter(|row| position(*row) > after.0));
+        if let Some(first) = new.first() {
+            let known = present.audit_identities(first.key() - 1, last.key())?;
+            new.retain(|row| !known.contains(&identity(*row)));
+        }
+        Ok(Some(new.iter().map(|row| entry(*row, timeline)).collect()))
+    }
+
+    fn audit_identities(
+        &self,
+        mut after: i64,
+        last: i64,
+    ) -> Result<BTreeSet<(i64, Option<i64>)>, IndexError> {
+        let mut found = BTreeSet::new();
+        while after < last {
+            let table = self.rows_after(Entity::AuditLog, after)?;
+            found.extend(table.rows().map(identity));
+            after = table.rows().last().map_or(last, RowRef::key);
+        }
+        Ok(found)
+    }
+}
+
+/// Entries of different timelines can have the same key, but not the same time.
+fn identity(row: RowRef<'_>) -> (i64, Option<i64>) {
+    match row.get(AuditLogColumn::Timestamp) {
+        Cell::Number(time) => (row.key(), Some(time)),
+        _ => (row.key(), None),
     }
 }
 

@@ -3,15 +3,19 @@
 use std::time::Duration;
 
 use skep_config::BrokerConfig;
-use skep_index::Retention;
 use skep_index::export::Changes;
+use skep_index::{Index, Retention};
 use skep_protocol::values::AuditEntry;
 use skep_protocol::{PartitionId, Position};
 
+pub use super::files::KeptIndex;
 use super::rebuild::{Advance, Rebuild};
 use super::{Context, text};
 use crate::exporters::Exporters;
 use crate::index::Indexes;
+
+/// How long the running index may take to end a batch.
+const BATCH_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The work of one partition that a restore has abandoned.
 pub struct AbandonedWork {
@@ -23,6 +27,8 @@ pub struct AbandonedWork {
     pub after: Position,
     /// The position of its last record.
     pub end: Position,
+    /// Its index on this broker, which has what the store may lack.
+    pub kept: Option<KeptIndex>,
 }
 
 /// The result of a limited amount of work.
@@ -31,7 +37,7 @@ pub enum Read {
     Entries(Vec<AuditEntry>),
     /// There are no more.
     End,
-    /// The store does not have them, for this reason.
+    /// The same, but some or all are lost, for this reason.
     Lost(String),
 }
 
@@ -39,23 +45,31 @@ pub enum Read {
 pub struct AuditReader {
     context: Context,
     work: AbandonedWork,
+    /// The running index, whose entries are left out.
+    present: Index,
     /// The rows once the index is complete, and the key of the last one that was read.
     rows: Option<(Changes, i64)>,
     rebuild: Option<Rebuild>,
 }
 
 impl AuditReader {
-    /// `None` if the partition has no index.
+    /// Reads the work of `partition` for the running index of `reader`, which differs only if the
+    /// cluster no longer has that partition. Fails until that index has all its history.
     pub fn new(
         config: &BrokerConfig,
-        (partition, work): (PartitionId, AbandonedWork),
+        (reader, partition): (PartitionId, PartitionId),
+        work: AbandonedWork,
         (exporters, indexes): (&Exporters, &Indexes),
-    ) -> Option<AuditReader> {
-        let lineage = exporters.lineage(partition, indexes.row_source(partition)?.log);
+    ) -> Result<AuditReader, String> {
+        let incomplete = || format!("the history of partition {reader} is not complete");
+        let source = indexes.row_source(reader).ok_or_else(incomplete)?;
+        let present = source.shown.index().filter(|index| !index.is_restoring());
+        let lineage = exporters.lineage(partition, source.log);
         lineage.other_log.get_or_init(|| work.log.clone());
-        Some(AuditReader {
-            context: Context::of_backups(config, lineage, None)?,
+        Ok(AuditReader {
+            context: Context::of_backups(config, lineage, None).ok_or_else(incomplete)?,
             work,
+            present: present.ok_or_else(incomplete)?,
             rows: None,
             rebuild: None,
         })
@@ -63,16 +77,7 @@ impl AuditReader {
 
     /// Works for a limited time.
     pub fn read(&mut self) -> Result<Read, String> {
-        let AbandonedWork {
-            timeline,
-            after,
-            end,
-            ..
-        } = self.work;
-        if let Some((rows, cursor)) = &mut self.rows {
-            let entries = rows.audit_entries((after, timeline), cursor);
-            return Ok(entries.map_err(text)?.map_or(Read::End, Read::Entries));
-        }
+        let (context, work) = (&self.context, &self.work);
         let Some(rebuild) = &mut self.rebuild else {
             // The running index removes what is too old.
             let retention = Retention {
@@ -80,21 +85,27 @@ impl AuditReader {
                 bytes: u64::MAX,
                 rules: Vec::new(),
             };
-            let bases = Position(0)..=end;
-            self.rebuild = Some(Rebuild::plan(&self.context, end, bases, retention)?);
+            let rebuild = Rebuild::plan(context, work.end, Position(0)..=work.end, retention)?;
+            (self.rebuild.insert(rebuild)).salvage(context, work.kept.as_ref());
             return Ok(Read::Entries(Vec::new()));
         };
-        match rebuild.advance(&self.context, end)? {
-            Advance::Working => {}
-            Advance::Ready(rows) => {
-                let first = skep_protocol::Key::new(
-                    self.context.lineage.partition,
-                    after.0.max(0).cast_unsigned(),
-                );
-                self.rows = Some((rows, first.0));
-            }
-            // The end has been read before, so only a backup without an index can have it.
-            Advance::Waiting => return Ok(Read::Lost("its last backup has no index".to_owned())),
+        if let Some((rows, cursor)) = &mut self.rows {
+            let present = self.present.changes(BATCH_TIMEOUT).map_err(text)?;
+            let present = present.ok_or("the index is busy")?;
+            let entries = rows.audit_entries((work.after, work.timeline), &present, cursor);
+            return Ok(match entries.map_err(text)? {
+                Some(entries) => Read::Entries(entries),
+                None if rebuild.skipped() > work.after => Read::Lost(
+                    "neither its log archive nor a backup with an index has all of its work"
+                        .to_owned(),
+                ),
+                None => Read::End,
+            });
+        }
+        match rebuild.advance(context, work.end)? {
+            Advance::Working | Advance::Waiting => {}
+            // Merged entries keep their keys, which may be lower than any of the abandoned work.
+            Advance::Ready(rows) => self.rows = Some((rows, 0)),
             Advance::Impossible(reason) => return Ok(Read::Lost(reason)),
         }
         Ok(Read::Entries(Vec::new()))

@@ -7,10 +7,14 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::time::Duration;
 
 use skep_backup::{Cancel, RestoreError, RestoreOptions, StoredIndex, restore_index};
-use skep_exporter::{Exporter as _, Progress};
+use skep_data_dir::{Places, partition_directory};
+use skep_exporter::{Exporter as _, Mark, PositionFile, Progress};
 use skep_index::export::Changes;
-use skep_index::{Index, IndexError, IndexWriter, Settings, given, pin, pinned_mark};
-use skep_protocol::Position;
+use skep_index::{
+    Index, IndexError, IndexWriter, Settings, given, is_pinned_complete, pin, pinned_files,
+    pinned_mark, verify_file,
+};
+use skep_protocol::{PartitionId, Position};
 
 use super::batches::Batches;
 use super::limits::{SLICE, SPARE_BYTES};
@@ -39,6 +43,41 @@ impl Directory {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let number = NEXT.fetch_add(1, Ordering::Relaxed);
         Directory(context.directory.join(number.to_string()))
+    }
+}
+
+/// The index of a partition in a generation that an in-place restore has kept.
+pub struct KeptIndex {
+    directory: PathBuf,
+    mark: Mark,
+    /// The position of its last record.
+    pub position: Position,
+}
+
+impl KeptIndex {
+    /// The most advanced one of a log.
+    pub fn find(places: &Places, log: &str, partition: PartitionId) -> Option<KeptIndex> {
+        let read = |kept: Places| {
+            let position = partition_directory(&kept.data, partition.0).with_extension("indexed");
+            let written = position.exists().then(|| PositionFile::open(&position))?;
+            let written = written.ok()?;
+            Some(KeptIndex {
+                directory: kept.index?.join(format!("partition-{partition}")),
+                mark: written.mark()?,
+                position: written.progress()?.position,
+            })
+        };
+        let found = places.kept_of_log(log).into_iter().filter_map(read);
+        found.max_by_key(|it| it.position)
+    }
+
+    /// Links its files. `None` if it is incomplete or damaged, or has been discarded meanwhile.
+    pub(super) fn link(&self, context: &Context) -> Option<Directory> {
+        let linked = Directory::new(context);
+        pin(&self.directory, self.mark, &linked.0).ok()?;
+        let mut files = pinned_files(&linked.0).ok()?.into_iter();
+        let is_intact = files.all(|file| verify_file(&file.path).is_ok());
+        (is_intact && is_pinned_complete(&linked.0).ok()?).then_some(linked)
     }
 }
 

@@ -19,7 +19,7 @@ use tracing::{info, warn};
 
 use super::Context;
 use super::batches::Next;
-use super::files::{Download, Fault, Temporary, check_disk};
+use super::files::{Download, Fault, KeptIndex, Temporary, check_disk};
 use super::limits::{BASES_TRIED, SLICE, SPARE_BYTES};
 use crate::exporters::lineage::ask;
 
@@ -49,6 +49,10 @@ pub struct Rebuild {
     settings: Settings,
     after: Position,
     offered: Position,
+    /// Whether it continues without the records that the archive lacks.
+    skips_gaps: bool,
+    /// The last position of those.
+    skipped: Position,
 }
 
 impl Rebuild {
@@ -102,9 +106,28 @@ impl Rebuild {
             },
             after,
             offered: after,
+            skips_gaps: false,
+            skipped: Position::NONE,
         };
         rebuild.exported(after);
         Ok(rebuild)
+    }
+
+    /// Makes it collect what is left of an abandoned log, whose archive no longer grows. It begins
+    /// with the kept index if that is usable.
+    pub(super) fn salvage(&mut self, context: &Context, kept: Option<&KeptIndex>) {
+        self.skips_gaps = true;
+        let files = kept.and_then(|kept| kept.link(context));
+        let open = |files| Temporary::open(context, Some(files), self.settings.clone()).ok();
+        if let Some(temporary) = files.and_then(open) {
+            self.bases.push_front((temporary.base, None));
+            self.stage = Stage::Feeding(Box::new(temporary));
+        }
+    }
+
+    /// The last position that a salvage has found missing.
+    pub(super) const fn skipped(&self) -> Position {
+        self.skipped
     }
 
     /// Lets the changes up to a position expire.
@@ -149,6 +172,7 @@ impl Rebuild {
     /// Gives up the current backup.
     pub fn reject(&mut self, reason: String) {
         (self.stage, self.offered) = (Stage::Choosing, self.after);
+        self.skipped = Position::NONE;
         if let Some((position, Some(backup))) = self.bases.pop_front() {
             warn!(
                 %backup,
@@ -200,7 +224,12 @@ impl Rebuild {
                 let position = temporary.batches.position;
                 if position < target {
                     match temporary.batches.fetch(context)? {
+                        Next::NotArchived if self.skips_gaps => self.skipped = target,
                         Next::NotArchived => return Ok(Advance::Waiting),
+                        Next::Gap(last) if self.skips_gaps => {
+                            (self.skipped, temporary.batches.position) = (last, last);
+                            return Ok(Advance::Working);
+                        }
                         Next::Gap(_) if position > self.offered => {}
                         Next::Gap(last) => {
                             // Earlier backups lead to the same gap.

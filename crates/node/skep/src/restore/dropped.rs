@@ -11,7 +11,7 @@ const COMMAND_KEYS_MAX: usize = 50;
 /// What is known if the archive ends at the restore point.
 pub const NOTHING_ARCHIVED: &str = "The log archive has no work after the restore point. Work that was not archived cannot be counted.";
 
-const GAP: &str = "The log archive after the restore point has a gap or a damaged segment, whose work is not counted. Its deletions, version numbers and audit entries are lost unless a later backup has them: check that erased data has not returned.\n";
+const GAP: &str = "The log archive after the restore point has a gap or a damaged segment, whose work is not counted. Its deletions, version numbers and audit entries are lost unless a later backup or a running broker has them: check that erased data has not returned.\n";
 
 /// The table, and what follows from it.
 pub fn text(dropped: &Dropped) -> String {

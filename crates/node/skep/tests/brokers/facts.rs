@@ -149,6 +149,14 @@ fn await_entries(place: &Place, before: &[Value]) -> Vec<Value> {
     now
 }
 
+/// Waits until `skep audit` lists exactly one entry with these options.
+fn await_one(place: &Place, options: &[&str]) -> Value {
+    eventually(|| match &audit(place, options)[..] {
+        [entry] => Ok(entry.clone()),
+        other => Err(format!("{options:?}: {other:?}")),
+    })
+}
+
 fn single(partitions: u32) -> (Place, Running, Customers) {
     let mut place = Place::new(partitions);
     place.use_backup_defaults();
@@ -242,21 +250,71 @@ fn facts_survive_an_empty_start_in_between() {
     place.lose_data();
     let _broker = launch(&place);
     place.insist(&["cluster", "accept-empty", "--yes"]);
+    assert_eq!(deploy(&place, "substitute"), 1);
+    let substitute = start(port_of(&place));
     place.take_backup(2);
     place.skep(&["restore", "cluster", "--backupId=1", "--yes"]);
     customers.assert_erased(&place, 3);
     await_entries(&place, &before);
+    await_one(&place, &["--instance", &substitute]);
+    await_one(&place, &["--action", "ACCEPT_EMPTY_START"]);
+}
+
+#[test]
+fn audit_entries_survive_in_place_without_the_archive() {
+    let mut place = Place::new(2);
+    place.serve_rest();
+    let _broker = place.start();
+    let customers = Customers::create(&place);
+    place.take_backup(1);
+    let before = customers.erase(&place);
+    place.skep(&["restore", "cluster", "--backupId=1", "--yes"]);
+    customers.assert_erased(&place, 3);
+    start(port_of(&place));
+    let before = await_entries(&place, &before);
+    place.skep(&["restore", "undo", "--yes"]);
+    await_ready(&place);
+    await_entries(&place, &before);
+}
+
+#[test]
+fn audit_entries_survive_the_loss_of_their_partition() {
+    let (place, broker, _) = single(1);
+    let port = port_of(&place);
+    place.insist(&["cluster", "scale", "--partitions", "2", "--yes"]);
+    let added = eventually(|| {
+        let key = start(port);
+        let partition = skep_protocol::Key(key.parse().unwrap()).partition();
+        (partition == 2).then(|| key.clone()).ok_or(key)
+    });
+    let before = audit(&place, &[]);
+    assert_eq!(broker.stop(), Some(0));
+    place.lose_data();
+    place.skep(&["restore", "offline", "--backupId=1", "--configured-layout"]);
+    let _broker = place.start();
+    let topology = request(port, "GET", "/v2/topology", "").1;
+    assert!(topology.contains(r#""partitionsCount":1"#), "{topology}");
+
+    let assert_found = || {
+        await_entries(&place, &before);
+        let entry = await_one(&place, &["--instance", &added]);
+        let path = format!("/v2/audit-logs/{}", entry["auditLogKey"].as_str().unwrap());
+        assert_eq!(request(port, "GET", &path, "").0, 200);
+    };
+    assert_found();
+    place.insist(&["cluster", "scale", "--partitions", "2", "--yes"]);
+    assert_found();
 }
 
 #[test]
 fn damaged_archive_is_reported_and_read_past() {
     let (place, broker, customers) = single(1);
-    let port = port_of(&place);
-    start(port);
+    let lost = start(port_of(&place));
     assert_eq!(broker.stop(), Some(0));
     let damaged = backup_files(&place, "journal");
     let broker = place.start();
-    customers.erase(&place);
+    let mut before = customers.erase(&place);
+    before.retain(|entry| entry["processInstanceKey"] != lost && entry["action"].is_null());
     assert_eq!(broker.stop(), Some(0));
     for segment in damaged {
         std::fs::write(segment, "damaged").unwrap();
@@ -267,12 +325,24 @@ fn damaged_archive_is_reported_and_read_past() {
     assert!(told.contains("has a gap or a damaged segment"), "{told}");
     let _broker = place.start();
     customers.assert_erased(&place, 3);
-    eventually(
-        || match &audit(&place, &["--action", "MERGE_TIMELINE"])[..] {
-            [_] => Ok(()),
-            other => Err(format!("{other:?}")),
-        },
-    );
+    await_one(&place, &["--action", "MERGE_TIMELINE"]);
+    await_entries(&place, &before);
+}
+
+#[test]
+fn damaged_archive_costs_no_audit_entry_in_place() {
+    let (place, broker, customers) = single(1);
+    let before = customers.erase(&place);
+    assert_eq!(broker.stop(), Some(0));
+    for segment in backup_files(&place, "journal") {
+        std::fs::write(segment, "damaged").unwrap();
+    }
+    let mut broker = place.start();
+    place.insist(&["restore", "cluster", "--backupId=1", "--yes"]);
+    customers.assert_erased(&place, 3);
+    broker.line("merged the audit entries of an abandoned timeline");
+    await_entries(&place, &before);
+    assert!(audit(&place, &["--action", "MERGE_TIMELINE"]).is_empty());
 }
 
 #[test]
