@@ -263,7 +263,7 @@ fn overlapping_backups_have_their_index_or_fail() {
     let mut place = Place::new(1);
     let port = place.serve_rest();
     // The first upload then lasts beyond the start of the others.
-    place.set("ZEEBE_BROKER_DATA_BACKUP_UPLOADBYTESPERSECOND", "80KB");
+    place.set("ZEEBE_BROKER_DATA_BACKUP_UPLOADBYTESPERSECOND", "40KB");
     let mut broker = place.start();
     let order = repository().join("examples/order.bpmn");
     place.skep(&["deploy", order.to_str().unwrap()]);
@@ -348,8 +348,9 @@ fn the_verdict_counts_a_store_that_has_lost_its_backups() {
         place.take_backup(1);
         await_cost(&place, "and otherwise", true);
         let lost = place.directory.path().join("backups").join(part);
-        std::fs::remove_dir_all(&lost).unwrap();
-        std::fs::create_dir(&lost).unwrap();
+        // The broker may write there at any time.
+        std::fs::rename(&lost, place.directory.path().join("lost")).unwrap();
+        std::fs::create_dir_all(&lost).unwrap();
         await_cost(&place, "everything (", true);
     }
 }

@@ -50,7 +50,9 @@ fn backfill_restore_undo_deletion_and_purge_reach_the_database() {
     database.await_sql("SELECT count(*) FROM skep.job", "4");
     place.skep(&["restore", "undo", "--yes"]);
     await_ready(&place);
-    database.await_sql(STATES, "ACTIVE 5, TERMINATED 2");
+    // New work follows the repeated erasure.
+    create(&place, 1);
+    database.await_sql(STATES, "ACTIVE 6, TERMINATED 1");
 
     let (status, text) = place.ask("POST", "/actuator/cluster/purge", "");
     assert!(status < 300, "{text}");
