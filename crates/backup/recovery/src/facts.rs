@@ -38,8 +38,11 @@ pub type FactSets = BTreeMap<u32, FactSet>;
 
 /// The running partitions. Errors are texts for operators.
 pub trait Partitions: Send + Sync {
-    /// The facts of those replicas on this broker that can be read.
-    fn facts(&self) -> BoxFuture<'_, FactSets>;
+    /// The facts of the replicas on this broker that have not failed.
+    fn facts(&self) -> BoxFuture<'_, Result<FactSets, String>>;
+
+    /// Leaves out the erasures that this broker's replica already has.
+    fn lacking(&self, partition: PartitionId, facts: Facts) -> BoxFuture<'_, Facts>;
 
     /// Has the leader of a partition merge facts.
     fn merge(&self, partition: PartitionId, facts: Facts) -> BoxFuture<'_, Result<(), String>>;
@@ -151,7 +154,10 @@ impl Unmerged {
         }
         let merge_all = async |(partition, pieces): (u32, Vec<Facts>)| {
             for piece in pieces {
-                merge(partitions, PartitionId(partition), piece).await;
+                let piece = partitions.lacking(PartitionId(partition), piece).await;
+                if piece != Facts::default() {
+                    merge(partitions, PartitionId(partition), piece).await;
+                }
             }
             partitions.merged(PartitionId(partition));
         };

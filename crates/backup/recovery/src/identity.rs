@@ -175,10 +175,11 @@ impl Keeper {
         if keeps_identity {
             self.save_identity(restoration.id.clone()).await?;
         }
-        let mut facts = match &self.partitions {
+        let read = match &self.partitions {
             Some(partitions) => partitions.facts().await,
-            None => FactSets::new(),
+            None => Ok(FactSets::new()),
         };
+        let mut facts = read.map_err(RequestError::Failed)?;
         let saved = self.on_disk(move |places| {
             Unmerged::read(&places.next())?.add_to(&mut facts);
             places.keep(&restoration.keep(facts))

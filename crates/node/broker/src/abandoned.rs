@@ -29,7 +29,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
-use crate::in_place::facts::merge;
+use crate::in_place::facts::{lacking, merge};
 use crate::management::ManagedNode;
 use crate::replicas::Shared;
 
@@ -37,6 +37,9 @@ use crate::replicas::Shared;
 const HISTORY_INTERVAL: Duration = Duration::from_secs(60);
 /// The first pause after a failure. It doubles up to `HISTORY_INTERVAL`.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+/// Failures in a row after which a temporary index is given up, and made again later.
+const FAILURES_MAX: u32 = 8;
 
 /// The task of a broker. Without a backup store, it ends at once.
 pub fn merge_for_ever(shared: &Shared, node: &ManagedNode) -> impl Future<Output = ()> + use<> {
@@ -60,14 +63,16 @@ struct Merger {
     store: Arc<OwnedStore>,
 }
 
-/// One partition of an abandoned log.
-struct Source {
-    abandoned: Abandoned,
+/// One partition of an abandoned log, whose audit entries remain to be merged.
+struct Rest {
+    work: AbandonedWork,
+    partition: PartitionId,
     /// The partition that records how far it is merged: the same, or the first if the cluster lacks it.
     reader: PartitionId,
-    /// Whether its keys and versions are those of this cluster.
-    has_facts: bool,
-    /// The audit entries of higher partitions belong to the first one.
+    /// Its id there.
+    source: String,
+    has_gap: bool,
+    /// The entries of higher partitions belong to the first one.
     partition_count: u32,
 }
 
@@ -139,107 +144,131 @@ impl Merger {
         let recorded = Recorded::read(&*store, now_ms(), &retry)
             .await
             .map_err(text)?;
-        for &partition in led {
-            if merged.get(&partition) == Some(&head.revision) {
-                continue;
-            }
+        let (mut failures, mut unmerged) = (BTreeMap::new(), Vec::new());
+        for &partition in led.iter().filter(|partition| !is_merged(partition)) {
             let own = |partition| Ancestry {
                 store: store.clone(),
                 history: head.history.clone(),
                 log: log.clone(),
                 partition: skep_backup::PartitionId(partition),
             };
-            Box::pin(self.merge_partition(PartitionId(partition), own, &recorded)).await?;
-            merged.insert(partition, head.revision);
+            match Box::pin(self.merge_facts(PartitionId(partition), own, &recorded)).await {
+                Ok(found) => unmerged.extend(found),
+                Err(reason) => _ = failures.insert(partition, reason),
+            }
         }
-        Ok(())
+        // Audit entries take longer, and wait for deferred history.
+        for rest in unmerged {
+            let partition = rest.reader.0;
+            if let Err(reason) = Box::pin(self.finish(rest)).await {
+                failures.insert(partition, reason);
+            }
+        }
+        let complete = led.iter().filter(|it| !failures.contains_key(it));
+        merged.extend(complete.map(|partition| (*partition, head.revision)));
+        failures.into_values().next().map_or(Ok(()), Err)
     }
 
-    async fn merge_partition(
+    /// Merges the erasures and versions of a partition, and returns what remains to be done.
+    async fn merge_facts(
         &self,
         reader: PartitionId,
         ancestry_of: impl Fn(u32) -> Ancestry,
         recorded: &Recorded,
-    ) -> Result<(), String> {
-        let own = ancestry_of(reader.0);
+    ) -> Result<Vec<Rest>, String> {
+        let (own, mut found) = (ancestry_of(reader.0), Vec::new());
         let count = self.router.view.topology().partition_count();
         let predecessors = own.predecessors().into_iter().map(|it| (it, true));
         let substitutes = own.substitutes().into_iter().map(|it| (it, false));
         for (other, is_related) in Vec::from_iter(predecessors.chain(substitutes)) {
-            let source = |abandoned, has_facts| Source {
-                abandoned,
-                reader,
-                has_facts,
-                partition_count: own.fewest_partitions_after(other).unwrap_or(count),
-            };
+            let partition_count = own.fewest_partitions_after(other).unwrap_or(count);
+            let read = |abandoned| self.read(abandoned, (reader, partition_count), recorded);
             let abandoned = match is_related {
                 true => own.abandoned(other).await.map_err(text)?,
                 false => Some(own.whole(other)),
             };
             if let Some(abandoned) = abandoned {
-                self.merge_log(source(abandoned, is_related), recorded)
-                    .await?;
+                let (facts, rest) = read(abandoned).await?;
+                for piece in facts.into_pieces().into_iter().filter(|_| is_related) {
+                    let piece = lacking(&self.router, reader, piece).await;
+                    if piece != Facts::default() {
+                        merge(&self.router, reader, piece).await?;
+                    }
+                }
+                found.push(rest);
             }
-            for lacking in (count + 1..).take_while(|_| reader == DEPLOYMENT_PARTITION) {
-                let source = source(ancestry_of(lacking).whole(other), false);
-                if self.merge_log(source, recorded).await? <= Position(0) {
+            for dropped in (count + 1..).take_while(|_| reader == DEPLOYMENT_PARTITION) {
+                let (_, rest) = read(ancestry_of(dropped).whole(other)).await?;
+                if rest.work.end <= Position(0) {
                     break;
                 }
+                found.push(rest);
             }
         }
-        Ok(())
+        found.retain(|rest| rest.work.end > rest.work.after || rest.has_gap);
+        Ok(found)
     }
 
-    /// Returns the position up to which it is merged.
-    async fn merge_log(&self, source: Source, recorded: &Recorded) -> Result<Position, String> {
-        let Source {
-            mut abandoned,
-            reader,
-            ..
-        } = source;
+    /// Reads what has not been merged yet.
+    async fn read(
+        &self,
+        mut abandoned: Abandoned,
+        (reader, partition_count): (PartitionId, u32),
+        recorded: &Recorded,
+    ) -> Result<(FactSet, Rest), String> {
         let (log, timeline) = (abandoned.archive.log.clone(), abandoned.timeline);
         let partition = PartitionId(abandoned.archive.partition.0);
-        let id = match partition == reader {
+        let source = match partition == reader {
             true => log.clone(),
             false => format!("{log}/{partition}"),
         };
-        let after = abandoned.after.max(self.merged_until(reader, &id).await?);
+        let after = (abandoned.after).max(self.merged_until(reader, &source).await?);
         abandoned.after = after;
         let mut facts = FactSet::new(partition);
         let read = stored::read(abandoned, recorded, &mut facts).await;
         let Extent { end, gap } = read.map_err(text)?;
         let (places, of_log) = (places(&self.config), log.clone());
         let kept = spawn_blocking(move || KeptIndex::find(&places, &of_log, partition)).await;
-        let kept = kept.map_err(text)?.filter(|it| it.position > after);
+        let kept = kept.map_err(text)?.map_err(text)?;
+        let kept = kept.filter(|it| it.position > after);
         let kept_until = kept.as_ref().map_or(Position::NONE, |it| it.position);
-        let (end, gap) = (end.max(kept_until), gap.filter(|gap| *gap > kept_until));
-        if end <= after && gap.is_none() {
-            return Ok(after);
-        }
-        for piece in facts.into_pieces().into_iter().filter(|_| source.has_facts) {
-            merge(&self.router, reader, piece).await?;
-        }
-        let mut loss = gap.map(|_| "its log archive has a gap or a damaged segment".to_owned());
-        if end > after && !Bug::AbandonedForgotten.is_planted() {
-            let work = AbandonedWork {
-                log,
-                timeline,
-                after,
-                end,
-                kept,
-            };
-            let merged = self.merge_audit((reader, partition), work, source.partition_count);
+        let work = AbandonedWork {
+            log,
+            timeline,
+            after,
+            end: end.max(kept_until),
+            kept,
+        };
+        let rest = Rest {
+            work,
+            partition,
+            reader,
+            source,
+            has_gap: gap.is_some_and(|gap| gap > kept_until),
+            partition_count,
+        };
+        Ok((facts, rest))
+    }
+
+    /// Merges the audit entries, and records that all is merged.
+    async fn finish(&self, rest: Rest) -> Result<(), String> {
+        let (work, reader, partition) = (rest.work, rest.reader, rest.partition);
+        let (timeline, position) = (work.timeline, work.end.0);
+        let mut loss = (rest.has_gap)
+            .then(|| "a part of it is damaged or absent in the backup store".to_owned());
+        if work.end > work.after && !Bug::AbandonedForgotten.is_planted() {
+            let merged = self.merge_audit((reader, partition), work, rest.partition_count);
             loss = loss.or(merged.await?);
         }
         let done = Facts {
             audit_entries: Vec::from_iter(loss.map(|it| lost_entries(timeline, partition, &it))),
             source: Some(FactSource {
-                id,
-                position: end.0,
+                id: rest.source,
+                position,
             }),
             ..Facts::default()
         };
-        merge(&self.router, reader, done).await.map(|()| end)
+        merge(&self.router, reader, done).await
     }
 
     async fn merged_until(&self, partition: PartitionId, log: &str) -> Result<Position, String> {
@@ -261,43 +290,60 @@ impl Merger {
             return Ok(None);
         };
         let (timeline, parts) = (work.timeline, (&*self.exporters, &**indexes));
-        let mut reader = AuditReader::new(&self.config, (reader, partition), work, parts)?;
-        let (partition, mut count) = (partition.0, 0);
-        loop {
-            let reading = spawn_blocking(move || (reader.read(), reader));
-            let read;
-            (read, reader) = reading.await.map_err(text)?;
-            match read? {
-                Read::Entries(entries) => {
-                    count += entries.len();
-                    self.send(entries, partition_count).await?;
+        let mut source = AuditReader::new(&self.config, (reader, partition), work, parts)?;
+        let (partition, mut count, mut unsent) = (partition.0, 0, Vec::new());
+        let mut failures = 0;
+        let loss = loop {
+            let step = if unsent.is_empty() {
+                let read;
+                let reading = spawn_blocking(move || (source.read(), source));
+                (read, source) = reading.await.map_err(text)?;
+                match read {
+                    Ok(Read::End) => break None,
+                    Ok(Read::Lost(reason)) => break Some(reason),
+                    Ok(Read::Entries(entries)) => {
+                        count += entries.len();
+                        unsent = entries;
+                        Ok(())
+                    }
+                    Err(reason) => Err(reason),
                 }
-                Read::End => {
-                    info!(
-                        partition,
-                        timeline, count, "merged the audit entries of an abandoned timeline"
-                    );
-                    return Ok(None);
-                }
-                Read::Lost(reason) => {
-                    warn!(
-                        partition,
-                        timeline, reason, "audit entries of an abandoned timeline are lost"
-                    );
-                    return Ok(Some(reason));
-                }
+            } else {
+                let sent = self.send(&unsent, partition_count).await;
+                sent.map(|()| unsent.clear())
+            };
+            failures = if step.is_ok() { 0 } else { failures + 1 };
+            if failures == FAILURES_MAX || !self.leadership().contains(&reader.0) {
+                return Err(step.err().unwrap_or_else(|| text("the leader has changed")));
             }
+            if failures > 0 {
+                sleep(RETRY_PAUSE * failures).await;
+            }
+        };
+        match &loss {
+            None => info!(
+                partition,
+                timeline, count, "merged the audit entries of an abandoned timeline"
+            ),
+            Some(reason) => warn!(
+                partition,
+                timeline, reason, "audit entries of an abandoned timeline are lost"
+            ),
         }
+        Ok(loss)
     }
 
     /// Sends each entry to the partition that its key names, or else to the first.
-    async fn send(&self, entries: Vec<AuditEntry>, partition_count: u32) -> Result<(), String> {
+    async fn send(&self, entries: &[AuditEntry], partition_count: u32) -> Result<(), String> {
         let mut by_partition = BTreeMap::<_, Vec<_>>::new();
         for entry in entries {
             let own = u32::try_from(Key(entry.key).partition()).ok();
             let own = own.filter(|it| *it <= partition_count).map(PartitionId);
             let partition = own.unwrap_or(DEPLOYMENT_PARTITION);
-            by_partition.entry(partition).or_default().push(entry);
+            by_partition
+                .entry(partition)
+                .or_default()
+                .push(entry.clone());
         }
         for (partition, entries) in by_partition {
             for audit_entries in pieces(entries) {

@@ -139,25 +139,22 @@ impl Ancestry {
 }
 
 impl Abandoned {
-    /// The newest intact backup of the abandoned part. Reading from there needs the least of the
-    /// archive, which retention may have trimmed.
-    pub async fn newest_backup(
-        &self,
-        recorded: &Recorded,
-        retry: &RetryPolicy,
-    ) -> Result<Option<PartitionManifest>, RestoreError> {
-        let Ancestry {
-            store,
-            log,
-            partition,
-            ..
-        } = &self.archive;
-        let newest = recorded.backups_of(log, *partition).max();
-        let Some((_, id)) = newest.filter(|newest| newest.0 > self.after) else {
-            return Ok(None);
-        };
-        let read = PartitionManifest::read(&**store, id, *partition, retry).await?;
-        Ok(read.map(|(manifest, _)| manifest))
+    /// The backups of the abandoned part that are not known to be damaged, the newest first. Reading
+    /// from that needs the least of the archive, which retention may have trimmed.
+    pub fn backups(&self, recorded: &Recorded) -> Vec<(Position, BackupId)> {
+        let all = recorded.backups_of(&self.archive.log, self.archive.partition);
+        let mut later = Vec::from_iter(all.filter(|(position, _)| *position > self.after));
+        later.sort_by(|one, other| other.cmp(one));
+        later
+    }
+
+    /// The manifest of one of them; `None` if it is absent or unreadable.
+    pub async fn manifest(&self, id: BackupId) -> Result<Option<PartitionManifest>, RestoreError> {
+        let (store, retry) = (&*self.archive.store, &RetryPolicy::default());
+        match PartitionManifest::read(store, id, self.archive.partition, retry).await {
+            Err(error) if error.is_of_one_document() => Ok(None),
+            read => Ok(read?.map(|(manifest, _)| manifest)),
+        }
     }
 
     /// Visits the archived batches after a position, also those behind a gap.

@@ -6,7 +6,7 @@ use skep_backup::history::{Abandoned, Ancestry, Extent, History, Recorded};
 use skep_backup::{Look, PartitionManifest, RestoreError, RetryPolicy};
 use skep_blob::BlobRef;
 use skep_engine::tables::facts::FactSet;
-use skep_protocol::{LogEntry, PartitionId, Position, WriteOp};
+use skep_protocol::{LogEntry, PartitionId, WriteOp};
 use tracing::warn;
 
 use super::FactSets;
@@ -56,26 +56,32 @@ pub async fn read(
     facts: &mut FactSet,
 ) -> Result<Extent, RestoreError> {
     let (partition, timeline) = (abandoned.archive.partition.0, abandoned.timeline);
-    let (mut after, retry) = (abandoned.after, RetryPolicy::default());
-    if let Some(manifest) = abandoned.newest_backup(recorded, &retry).await? {
-        let position = Position(manifest.identity.checkpoint_position.cast_signed());
-        match of_backup(&abandoned.archive.store, manifest, facts).await {
-            Ok(()) => after = position,
-            // That may be the reason for restoring an older one.
-            Err(error @ RestoreError::ChunkDamaged { .. }) => {
-                warn!(partition, timeline, %error, "erasures and versions are read from the log archive instead of the newest backup");
+    let (mut after, backups) = (abandoned.after, abandoned.backups(recorded));
+    for &(position, backup) in &backups {
+        if let Some(manifest) = abandoned.manifest(backup).await? {
+            match of_backup(&abandoned.archive.store, manifest, facts).await {
+                // That may be the reason for restoring an older one.
+                Err(RestoreError::ChunkDamaged { .. }) => {}
+                read => {
+                    after = read.map(|()| position)?;
+                    break;
+                }
             }
-            Err(error) => return Err(error),
         }
+        warn!(partition, timeline, %backup, "the erasures and versions in a backup cannot be read; trying earlier backups and the log archive");
     }
     let visit = |entry: &Bytes| of_batch(entry, facts);
-    let extent = abandoned.read(after, visit).await?;
+    let mut extent = abandoned.read(after, visit).await?;
+    if let Some(&(newest, _)) = backups.first().filter(|newest| newest.0 > extent.end) {
+        extent.gap.get_or_insert(extent.end);
+        extent.end = newest;
+    }
     if let Some(gap) = extent.gap {
         warn!(
             partition,
             timeline,
             position = gap.0,
-            "the log archive of an abandoned timeline has a gap; the store lacks the erasures, versions and audit entries in it"
+            "the backup store has lost a part of an abandoned timeline, with the erasures, versions and audit entries in it"
         );
     }
     Ok(extent)

@@ -137,6 +137,19 @@ pub fn pieces<T: Message>(facts: impl IntoIterator<Item = T>) -> Vec<Vec<T>> {
     pieces
 }
 
+/// Removes the erasures that a state has.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn remove_known(state: &dyn Read, mut facts: Facts) -> Result<Facts> {
+    for erasure in std::mem::take(&mut facts.erasures) {
+        if state.peek(erasures::key(&erasure).as_bytes())?.is_none() {
+            facts.erasures.push(erasure);
+        }
+    }
+    Ok(facts)
+}
+
 /// Raises a version counter.
 pub(crate) fn raise_version(txn: &mut dyn Txn, counter: &VersionCounter) -> Result<()> {
     let is_counter = (counter.key.first()).is_some_and(|table| TABLES[1..].contains(table));

@@ -23,13 +23,19 @@ impl Changes {
         let Some(last) = table.rows().last() else {
             return Ok(None);
         };
-        *cursor = last.key();
         let mut new = Vec::from_iter(table.rows().filter(|row| position(*row) > after.0));
         if let Some(first) = new.first() {
             let known = present.audit_identities(first.key() - 1, last.key())?;
             new.retain(|row| !known.contains(&identity(*row)));
         }
+        *cursor = last.key();
         Ok(Some(new.iter().map(|row| entry(*row, timeline)).collect()))
+    }
+
+    /// Whether the next entries after a key are lost.
+    pub fn is_audit_log_damaged(&self, cursor: i64) -> bool {
+        let read = self.rows_after(Entity::AuditLog, cursor);
+        read.is_err_and(|error| error.is_loss())
     }
 
     fn audit_identities(

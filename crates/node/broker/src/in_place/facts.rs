@@ -7,16 +7,17 @@ use futures::future::{BoxFuture, join_all};
 use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
 use skep_dispatch::Brokers;
-use skep_engine::tables::facts::FactSet;
+use skep_engine::tables::facts::{FactSet, remove_known};
 use skep_protocol::values::Facts;
 use skep_protocol::{Actor, Command, FactsIntent, Feature, Key, PartitionId};
 use skep_recovery::facts::{FactSets, Partitions, Unmerged};
 use tokio::time::timeout;
+use tracing::warn;
 
 use crate::BrokerError;
 
-/// For reading a replica. With that of the identity, it is within the timeout of an order.
-const READ_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// For reading a replica. It is within the timeout of an order.
+const READ_TIMEOUT: Duration = Duration::from_secs(8);
 /// How long a partition may take to merge a piece.
 const MERGE_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -44,6 +45,21 @@ pub async fn merge(router: &Router, partition: PartitionId, facts: Facts) -> Res
     }
 }
 
+/// Leaves out the erasures that this broker's replica already has, which saves a commit for each piece
+/// of old ones.
+pub async fn lacking(router: &Router, partition: PartitionId, facts: Facts) -> Facts {
+    let replica = router.local.partitions.get(partition);
+    let Some(replica) = replica.filter(|_| !facts.erasures.is_empty()) else {
+        return facts;
+    };
+    let all = facts.clone();
+    let reading = replica.inspect(move |replica| remove_known(&replica.state, all));
+    match timeout(READ_TIMEOUT, reading).await {
+        Ok(Some(Ok(lacking))) => lacking,
+        _ => facts,
+    }
+}
+
 /// Ends when the partitions have merged what the last restore has kept.
 pub async fn merge_kept(router: Arc<Router>, facts: Unmerged) {
     facts.merge_into(&OwnPartitions(router)).await;
@@ -52,23 +68,33 @@ pub async fn merge_kept(router: Arc<Router>, facts: Unmerged) {
 pub(super) struct OwnPartitions(pub Arc<Router>);
 
 impl Partitions for OwnPartitions {
-    fn facts(&self) -> BoxFuture<'_, FactSets> {
+    fn facts(&self) -> BoxFuture<'_, Result<FactSets, String>> {
         let reads = self.0.local.partitions.iter().map(|partition| async move {
             let id = partition.id;
             let reading = partition.inspect(move |replica| FactSet::of_state(id, &replica.state));
+            let slow = |_| format!(
+                "the erasures on partition {id} cannot be read in time, so they cannot be kept. Repeat the restore, or restart this broker first"
+            );
             // A failed replica may be the reason for the restore. The store has its facts.
             let read = match partition.failure() {
-                None => timeout(READ_TIMEOUT, reading).await.ok().flatten(),
+                None => timeout(READ_TIMEOUT, reading).await.map_err(slow)?,
                 Some(_) => None,
             };
-            (
-                id.0,
-                read.and_then(Result::ok)
-                    .unwrap_or_else(|| FactSet::new(id)),
-            )
+            let facts = read.and_then(Result::ok);
+            if facts.is_none() {
+                warn!(
+                    partition = id.0,
+                    "this replica cannot be read; its erasures and versions come from the other replicas and the backup store"
+                );
+            }
+            Ok((id.0, facts.unwrap_or_else(|| FactSet::new(id))))
         });
         let reads = Vec::from_iter(reads);
         Box::pin(async move { join_all(reads).await.into_iter().collect() })
+    }
+
+    fn lacking(&self, partition: PartitionId, facts: Facts) -> BoxFuture<'_, Facts> {
+        Box::pin(lacking(&self.0, partition, facts))
     }
 
     fn merge(&self, partition: PartitionId, facts: Facts) -> BoxFuture<'_, Result<(), String>> {

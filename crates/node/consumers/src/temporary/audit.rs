@@ -75,9 +75,9 @@ impl AuditReader {
         })
     }
 
-    /// Works for a limited time.
+    /// Works for a limited time. It can be called again after an error.
     pub fn read(&mut self) -> Result<Read, String> {
-        let (context, work) = (&self.context, &self.work);
+        let (context, work) = (&self.context, &mut self.work);
         let Some(rebuild) = &mut self.rebuild else {
             // The running index removes what is too old.
             let retention = Retention {
@@ -86,21 +86,27 @@ impl AuditReader {
                 rules: Vec::new(),
             };
             let rebuild = Rebuild::plan(context, work.end, Position(0)..=work.end, retention)?;
-            (self.rebuild.insert(rebuild)).salvage(context, work.kept.as_ref());
+            (self.rebuild.insert(rebuild)).salvage(work.kept.take());
             return Ok(Read::Entries(Vec::new()));
         };
         if let Some((rows, cursor)) = &mut self.rows {
             let present = self.present.changes(BATCH_TIMEOUT).map_err(text)?;
             let present = present.ok_or("the index is busy")?;
-            let entries = rows.audit_entries((work.after, work.timeline), &present, cursor);
-            return Ok(match entries.map_err(text)? {
-                Some(entries) => Read::Entries(entries),
-                None if rebuild.skipped() > work.after => Read::Lost(
+            return match rows.audit_entries((work.after, work.timeline), &present, cursor) {
+                Ok(Some(entries)) => Ok(Read::Entries(entries)),
+                Ok(None) if rebuild.skipped() > work.after => Ok(Read::Lost(
                     "neither its log archive nor a backup with an index has all of its work"
                         .to_owned(),
-                ),
-                None => Read::End,
-            });
+                )),
+                Ok(None) => Ok(Read::End),
+                // Either index may be the damaged one, and the running one repairs itself.
+                Err(error) if error.is_loss() && rows.is_audit_log_damaged(*cursor) => {
+                    self.rows = None;
+                    rebuild.reject(text(error));
+                    Ok(Read::Entries(Vec::new()))
+                }
+                Err(error) => Err(text(error)),
+            };
         }
         match rebuild.advance(context, work.end)? {
             Advance::Working | Advance::Waiting => {}

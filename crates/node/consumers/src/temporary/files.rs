@@ -1,6 +1,7 @@
 //! The files of a temporary index, which are removed when it is dropped.
 
 use std::fs::File;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
@@ -10,10 +11,7 @@ use skep_backup::{Cancel, RestoreError, RestoreOptions, StoredIndex, restore_ind
 use skep_data_dir::{Places, partition_directory};
 use skep_exporter::{Exporter as _, Mark, PositionFile, Progress};
 use skep_index::export::Changes;
-use skep_index::{
-    Index, IndexError, IndexWriter, Settings, given, is_pinned_complete, pin, pinned_files,
-    pinned_mark, verify_file,
-};
+use skep_index::{Index, IndexError, IndexWriter, Settings, given, pin, pinned_mark};
 use skep_protocol::{PartitionId, Position};
 
 use super::batches::Batches;
@@ -56,28 +54,37 @@ pub struct KeptIndex {
 
 impl KeptIndex {
     /// The most advanced one of a log.
-    pub fn find(places: &Places, log: &str, partition: PartitionId) -> Option<KeptIndex> {
-        let read = |kept: Places| {
+    pub fn find(
+        places: &Places,
+        log: &str,
+        partition: PartitionId,
+    ) -> io::Result<Option<KeptIndex>> {
+        let mut found = Vec::new();
+        for kept in places.kept_of_log(log) {
             let position = partition_directory(&kept.data, partition.0).with_extension("indexed");
-            let written = position.exists().then(|| PositionFile::open(&position))?;
-            let written = written.ok()?;
-            Some(KeptIndex {
-                directory: kept.index?.join(format!("partition-{partition}")),
-                mark: written.mark()?,
-                position: written.progress()?.position,
-            })
-        };
-        let found = places.kept_of_log(log).into_iter().filter_map(read);
-        found.max_by_key(|it| it.position)
+            if let Some(indexes) = kept.index
+                && position.try_exists()?
+                && let written = PositionFile::open(&position)?
+                && let Some((mark, progress)) = written.mark().zip(written.progress())
+            {
+                found.push(KeptIndex {
+                    directory: indexes.join(format!("partition-{partition}")),
+                    mark,
+                    position: progress.position,
+                });
+            }
+        }
+        Ok(found.into_iter().max_by_key(|it| it.position))
     }
 
-    /// Links its files. `None` if it is incomplete or damaged, or has been discarded meanwhile.
-    pub(super) fn link(&self, context: &Context) -> Option<Directory> {
+    /// Links its files. It may have been discarded meanwhile.
+    pub(super) fn link(&self, context: &Context) -> Result<Directory, Fault> {
         let linked = Directory::new(context);
-        pin(&self.directory, self.mark, &linked.0).ok()?;
-        let mut files = pinned_files(&linked.0).ok()?.into_iter();
-        let is_intact = files.all(|file| verify_file(&file.path).is_ok());
-        (is_intact && is_pinned_complete(&linked.0).ok()?).then_some(linked)
+        match pin(&self.directory, self.mark, &linked.0) {
+            Ok(()) => Ok(linked),
+            Err(error) if error.is_loss() => Err(Fault::Unusable(text(error))),
+            Err(error) => Err(Fault::Transient(text(error))),
+        }
     }
 }
 

@@ -41,7 +41,8 @@ enum Stage {
 
 /// The work on an index that has the changes after a position.
 pub struct Rebuild {
-    /// The backups to try, the current one first. `None` is the start of the log.
+    /// The backups to try, the current one first. `None` is the kept index, or else the start
+    /// of the log.
     bases: VecDeque<(Position, Option<BackupId>)>,
     rejected: usize,
     reason: String,
@@ -49,6 +50,7 @@ pub struct Rebuild {
     settings: Settings,
     after: Position,
     offered: Position,
+    kept: Option<KeptIndex>,
     /// Whether it continues without the records that the archive lacks.
     skips_gaps: bool,
     /// The last position of those.
@@ -106,6 +108,7 @@ impl Rebuild {
             },
             after,
             offered: after,
+            kept: None,
             skips_gaps: false,
             skipped: Position::NONE,
         };
@@ -115,14 +118,11 @@ impl Rebuild {
 
     /// Makes it collect what is left of an abandoned log, whose archive no longer grows. It begins
     /// with the kept index if that is usable.
-    pub(super) fn salvage(&mut self, context: &Context, kept: Option<&KeptIndex>) {
-        self.skips_gaps = true;
-        let files = kept.and_then(|kept| kept.link(context));
-        let open = |files| Temporary::open(context, Some(files), self.settings.clone()).ok();
-        if let Some(temporary) = files.and_then(open) {
-            self.bases.push_front((temporary.base, None));
-            self.stage = Stage::Feeding(Box::new(temporary));
+    pub(super) fn salvage(&mut self, kept: Option<KeptIndex>) {
+        if let Some(kept) = &kept {
+            self.bases.push_front((kept.position, None));
         }
+        (self.skips_gaps, self.kept) = (true, kept);
     }
 
     /// The last position that a salvage has found missing.
@@ -172,7 +172,7 @@ impl Rebuild {
     /// Gives up the current backup.
     pub fn reject(&mut self, reason: String) {
         (self.stage, self.offered) = (Stage::Choosing, self.after);
-        self.skipped = Position::NONE;
+        (self.kept, self.skipped) = (None, Position::NONE);
         if let Some((position, Some(backup))) = self.bases.pop_front() {
             warn!(
                 %backup,
@@ -204,7 +204,10 @@ impl Rebuild {
     fn step(&mut self, context: &Context, target: Position) -> Result<Advance, Fault> {
         let files = match (&mut self.stage, self.bases.front()) {
             (_, None) => return Ok(Advance::Impossible(self.reason.clone())),
-            (Stage::Choosing, Some((_, None))) => None,
+            (Stage::Choosing, Some((_, None))) => {
+                let linked = self.kept.as_ref().map(|kept| kept.link(context));
+                linked.transpose()?
+            }
             (Stage::Choosing, Some(&(position, Some(backup)))) => {
                 if let Some(stored) = stored_index(context, backup, position)? {
                     self.stage = Stage::Downloading(Download::start(context, stored)?);

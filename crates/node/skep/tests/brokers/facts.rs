@@ -12,6 +12,7 @@ use crate::common::restorable::backup_files;
 use crate::common::{Place, Running, repository, request};
 use crate::documents::upload;
 use crate::identity_recovery::{User, secure};
+use crate::restore_preview::await_archive;
 use crate::sinks::servers::eventually;
 use crate::standby::{await_active, launch, primary, standby_of, start_standby};
 
@@ -162,6 +163,8 @@ fn single(partitions: u32) -> (Place, Running, Customers) {
     place.use_backup_defaults();
     place.serve_rest();
     let broker = place.start();
+    // A base backup that came later would have the work after the restore point.
+    await_archive(&place);
     let customers = Customers::create(&place);
     place.take_backup(1);
     (place, broker, customers)
@@ -360,6 +363,35 @@ fn facts_survive_in_a_later_backup_without_the_archive() {
     let _broker = place.start();
     customers.assert_erased(&place, 3);
     await_entries(&place, &before);
+}
+
+#[test]
+fn facts_survive_the_damage_of_the_newest_backup() {
+    for damaged_part in ["chunks", "partition-00001.json"] {
+        let mut place = Place::new(2);
+        place.serve_rest();
+        let broker = place.start();
+        let customers = Customers::create(&place);
+        place.take_backup(1);
+        let before = customers.erase(&place);
+        place.take_backup(2);
+        let intact = backup_files(&place, damaged_part);
+        deploy(&place, "third");
+        place.take_backup(3);
+        broker.kill();
+        let mut newest = backup_files(&place, damaged_part);
+        newest.retain(|file| !intact.contains(file));
+        assert!(!newest.is_empty());
+        for file in newest {
+            std::fs::write(file, "damaged").unwrap();
+        }
+
+        place.lose_data();
+        place.skep(&["restore", "offline", "--backupId=1"]);
+        let _broker = place.start();
+        customers.assert_erased(&place, 3);
+        await_entries(&place, &before);
+    }
 }
 
 #[test]
