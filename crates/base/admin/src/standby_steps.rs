@@ -58,6 +58,9 @@ pub struct Report {
     pub mismatch: Option<String>,
     /// Whether its state cannot be sealed without the store.
     pub needs_store: bool,
+    /// The partitions whose history it lacks without the operator's consent.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing_history: Vec<u32>,
     /// Why it makes no progress.
     pub problem: Option<String>,
 }

@@ -283,6 +283,13 @@ impl Data for StandbyData {
         })
     }
 
+    fn missing_history(&self) -> Vec<u32> {
+        let is_needed = self.folders.as_ref().is_some_and(|it| !it.discards_missing);
+        let has_failed = |id: &u32| self.inspect(*id, |_, one| one.index.is_err()) == Some(true);
+        let failed = self.partitions().into_iter().filter(has_failed);
+        failed.filter(|_| is_needed).collect()
+    }
+
     fn seal<'a>(
         &'a self,
         timeline: &'a Timeline,

@@ -7,7 +7,8 @@
 //! - An [`IndexMark`] names a durable generation, which is kept until a later one is released. The
 //!   standby stores it with its cursor, so after a crash both go back to the same batch.
 //! - An index has every record up to its position. One that would miss some fails instead.
-//! - A failed index never stops the state.
+//! - A failed index never stops the state, but a promotion needs the operator's consent to do
+//!   without its history.
 
 #[cfg(test)]
 mod tests;
@@ -18,7 +19,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use skep_backup::{DamageKind, PartitionManifest, RestoreError, RestoreOptions, restore_index};
+use skep_backup::{
+    DamageKind, PartitionManifest, RestoreError, RestoreOptions, StoredIndex, restore_index,
+};
 use skep_blob::BlobRef;
 use skep_config::BrokerConfig;
 use skep_data_dir::partition_directory;
@@ -70,6 +73,8 @@ pub struct IndexMark {
 pub struct IndexFolders {
     directory: PathBuf,
     settings: Settings,
+    /// Whether the operator does without history that cannot be restored.
+    pub(super) discards_missing: bool,
 }
 
 impl IndexFolders {
@@ -79,6 +84,7 @@ impl IndexFolders {
         Some(IndexFolders {
             directory: index.directory.clone(),
             settings: Settings::configured(config, index),
+            discards_missing: index.discards_missing,
         })
     }
 
@@ -100,23 +106,21 @@ impl IndexFolders {
         Ok(folder)
     }
 
-    /// Restores the index of a backup into a new folder, reusing the files of `old`. `None` if the
-    /// backup has no usable one. A missing object is an error, since it may still arrive.
+    /// Restores the index of a backup into a new folder, reusing the files of `old`, or says why it
+    /// cannot be used. A missing object is an error, since it may still arrive.
     pub async fn restore(
         &self,
         store: &BlobRef,
-        manifest: &PartitionManifest,
+        (manifest, stored): (&PartitionManifest, &StoredIndex),
         old: Option<IndexMark>,
         options: &RestoreOptions,
-    ) -> Result<Option<FollowedIndex>, RestoreError> {
-        let Some(stored) = &manifest.index else {
-            return Ok(None);
-        };
-        let partition = manifest.identity.partition;
+    ) -> Result<Result<FollowedIndex, String>, RestoreError> {
+        let (partition, backup) = (manifest.identity.partition, manifest.identity.backup_id);
         let position = manifest.identity.checkpoint_position as i64;
         let unusable = |error: &dyn std::fmt::Display| {
-            warn!(partition = partition.0, %error, "the index in the backup cannot be restored; searches will not find what had ended before it");
-            Ok(None)
+            Ok(Err(format!(
+                "it cannot be restored from backup {backup}: {error}"
+            )))
         };
         let folder = match self.create(partition.0) {
             Ok(folder) => folder,
@@ -130,7 +134,7 @@ impl IndexFolders {
                 let folders = self.clone();
                 let open = move || folders.open_restored(partition.0, folder, position);
                 match tokio::task::spawn_blocking(open).await {
-                    Ok(Ok(index)) => return Ok(Some(index)),
+                    Ok(Ok(index)) => return Ok(Ok(index)),
                     Ok(Err(error)) => unusable(&error),
                     Err(error) => unusable(&error),
                 }
@@ -141,9 +145,10 @@ impl IndexFolders {
                     ..
                 },
             ) => Err(error),
-            Err(error @ (RestoreError::ChunkDamaged { .. } | RestoreError::Sink { .. })) => {
-                unusable(&error)
-            }
+            Err(RestoreError::ChunkDamaged { path, kind, .. }) => unusable(&format!(
+                "{path} is {kind}. Run 'skep backup verify {backup} --repair' on the primary"
+            )),
+            Err(error @ RestoreError::Sink { .. }) => unusable(&error),
             Err(error) => Err(error),
         };
         // Otherwise the next sweep removes it.

@@ -25,7 +25,8 @@ use crate::standby::generation::{Generation, State};
 use crate::standby::index::FollowedIndex;
 use crate::standby::limits::DISK_CHECK_INTERVAL;
 
-type Indexes = BTreeMap<u32, FollowedIndex>;
+/// The restored indexes, or why one has failed. Those that are absent begin from the state.
+type Indexes = BTreeMap<u32, Result<FollowedIndex, String>>;
 
 impl StandbyData {
     pub(super) async fn load(
@@ -172,23 +173,40 @@ impl StandbyData {
                 .partitions
                 .get(&id.0)
                 .and_then(|one| one.mark);
-            let index = match filling.is_all_archived(id) {
-                // After a failure, `build` begins it from the state.
-                true => folders.begin_empty(id.0).ok(),
-                false => {
+            let restored = match &manifest.index {
+                _ if filling.is_all_archived(id) => {
+                    folders.begin_empty(id.0).map_err(|it| it.to_string())
+                }
+                Some(stored) => {
                     folders
-                        .restore(&self.store, manifest, old, &filling.options)
+                        .restore(&self.store, (manifest, stored), old, &filling.options)
                         .await?
                 }
+                None => {
+                    if id.0 <= filling.counted {
+                        warn!(
+                            partition = id.0,
+                            "the backup has no index; searches on this standby will not find what has ended so far"
+                        );
+                    }
+                    continue;
+                }
             };
-            let Some(mut index) = index else {
-                if id.0 <= filling.counted {
+            let mut index = match restored {
+                Ok(index) => index,
+                Err(reason) if folders.discards_missing => {
                     warn!(
                         partition = id.0,
-                        "the backup has no index; searches on this standby will not find what has ended so far"
+                        reason,
+                        "the index begins without history, as zeebe.broker.index.discardMissingHistory asks"
                     );
+                    continue;
                 }
-                continue;
+                // The follower repairs it like any other failed index.
+                Err(reason) => {
+                    indexes.insert(id.0, Err(reason));
+                    continue;
+                }
             };
             if let Some(journal) = filling.journal(id) {
                 let feed = move |bundles: Bundles| {
@@ -202,7 +220,7 @@ impl StandbyData {
                     .blocking(move |_| journal.read(&Handle::current(), feed))
                     .await?;
             }
-            indexes.insert(id.0, index);
+            indexes.insert(id.0, Ok(index));
         }
         Ok(indexes)
     }
@@ -212,7 +230,7 @@ impl StandbyData {
         number: u64,
         grown: &BrokerConfig,
         head: Head,
-        mut indexes: Indexes,
+        mut restored: Indexes,
     ) -> Result<Generation, RestoreError> {
         self.places.sync_generation(number)?;
         let directory = self.places.generation(number);
@@ -221,17 +239,21 @@ impl StandbyData {
             head: Some(head),
             ..State::default()
         };
+        let mut indexes = BTreeMap::new();
         for id in partitions_of(grown) {
             let mut partition = self.open_partition(&directory, id)?;
-            if let Some(folders) = self.folders.as_ref().filter(|_| !indexes.contains_key(&id)) {
-                match folders.begin(id, &partition.overlay) {
-                    Ok(mut index) => {
-                        if id <= counted {
-                            index.note_loss();
-                        }
-                        indexes.insert(id, index);
+            if let Some(folders) = &self.folders {
+                let index = restored.remove(&id).unwrap_or_else(|| {
+                    let begun = folders.begin(id, &partition.overlay);
+                    let mut index = begun.map_err(|it| it.to_string())?;
+                    if id <= counted {
+                        index.note_loss();
                     }
-                    Err(error) => partition.index = Err(error.to_string()),
+                    Ok(index)
+                });
+                match index {
+                    Ok(index) => drop(indexes.insert(id, index)),
+                    Err(reason) => partition.index = Err(reason),
                 }
             }
             state.partitions.insert(id, partition);

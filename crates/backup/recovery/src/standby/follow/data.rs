@@ -59,6 +59,11 @@ pub trait Data: Send + Sync + 'static {
         None
     }
 
+    /// The partitions whose index has failed, unless the operator does without their history.
+    fn missing_history(&self) -> Vec<u32> {
+        Vec::new()
+    }
+
     /// Drops the frozen views of a checkpoint.
     fn release(&self, checkpoint: BackupId);
 

@@ -148,6 +148,11 @@ impl Follower {
         self.0.data.is_adopted()
     }
 
+    /// See [`Data::missing_history`].
+    pub fn missing_history(&self) -> Vec<u32> {
+        self.0.data.missing_history()
+    }
+
     /// Makes it poll now.
     pub fn wake(&self) {
         self.0.woken.notify_one();

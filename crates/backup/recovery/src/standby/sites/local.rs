@@ -80,6 +80,7 @@ impl Local for Follower {
             }),
             mismatch: mismatch.or(status.awaits_identity.then(|| identity.to_owned())),
             needs_store: self.is_adopted(),
+            missing_history: self.missing_history(),
             problem: status.problem,
         }
     }

@@ -108,12 +108,29 @@ impl<'a> Quorum<'a> {
         all.find_map(|(partition, replicas)| is_short(replicas).then_some(*partition))
     }
 
-    /// Fails unless every partition has a quorum, and no broker doubts its state or `force` is set.
+    /// The first partition whose history no replica has. One suffices: the others copy it.
+    fn without_history(&self) -> Option<u32> {
+        let mut all = self.layout.placement.iter();
+        all.find_map(|(partition, replicas)| {
+            let mut reports = replicas.iter().filter_map(|id| self.reports.get(id));
+            reports
+                .all(|one| one.missing_history.contains(partition))
+                .then_some(*partition)
+        })
+    }
+
+    /// Fails unless every partition has a quorum and its history, and no broker doubts its state or
+    /// `force` is set.
     pub(super) fn check(&self, force: bool) -> Result<(), String> {
         if let Some(partition) = self.short_of(|_| true) {
             let absent = self.absences().join(". ");
             return Err(format!(
                 "partition {partition} has no quorum of standby brokers. {absent}"
+            ));
+        }
+        if let Some(partition) = self.without_history() {
+            return Err(format!(
+                "the history of partition {partition} would be lost, because no broker can use its search index. 'skep standby status' says why. To do without that history, restart this site's brokers with zeebe.broker.index.discardMissingHistory=true"
             ));
         }
         match self.doubts().first() {
@@ -237,5 +254,18 @@ mod tests {
         };
         quorum.ask(Step::Reach(later)).await;
         assert_eq!(quorum.short_of(|_| true), Some(3));
+    }
+
+    #[tokio::test]
+    async fn one_replica_must_have_the_history_even_with_force() {
+        let (layout, peers) = (Layout::round_robin(1, 3, 3), Counts([Some(1); 3]));
+        let mut quorum = Quorum::gather(&peers, &layout, Step::Report).await;
+        for report in quorum.reports.values_mut().take(2) {
+            report.missing_history = vec![1];
+        }
+        assert_eq!(quorum.check(false), Ok(()));
+        quorum.exclude(|one| one.missing_history.is_empty().then(String::new));
+        let refusal = quorum.check(true).expect_err("no replica has the history");
+        assert!(refusal.contains("history of partition 1"), "{refusal}");
     }
 }

@@ -4,8 +4,12 @@ use std::time::Instant;
 
 use serde_json::Value;
 
-use super::{await_active, await_caught_up, primary, standby_of, start_standby, switch_to};
+use super::{
+    await_active, await_caught_up, await_standby, launch, primary, standby_of, start_standby,
+    switch_to,
+};
 use crate::common::orders::{deploy, fill};
+use crate::common::restorable::files_below;
 use crate::common::{PAUSE, Place, TIMEOUT, request};
 
 fn search(place: &Place, entity: &str, query: &str) -> Value {
@@ -116,4 +120,60 @@ fn index_begins_from_the_state_if_the_backup_has_none() {
         3,
         "{variables}"
     );
+}
+
+/// Waits until the standby has a state, and reports this problem.
+#[track_caller]
+fn await_problem(place: &Place, text: &str) {
+    await_standby(place, |status| {
+        status["following"]["dataUntilMs"].is_number()
+            && status["problems"].to_string().contains(text)
+    });
+}
+
+#[test]
+fn damaged_index_is_repaired_or_given_up_only_on_request() {
+    let mut a = primary(1, 1);
+    let (mut b, mut c) = (standby_of(&a, 1, 1), standby_of(&a, 1, 1));
+    a.places[0].serve_rest();
+    b.places[0].serve_rest();
+    let first = &a.places[0];
+    let mut old = a.start();
+    deploy(first);
+    end_two(first);
+    first.insist(&["backup", "take", "--wait"]);
+    assert_eq!(old.remove(0).stop(), Some(0));
+    let mut chunks = files_below(&first.directory.path().join("backups/chunks"));
+    chunks.retain(|path| path.extension().is_some());
+    let intact = Vec::from_iter(chunks.iter().map(|path| std::fs::read(path).unwrap()));
+    for path in &chunks {
+        std::fs::write(path, "?").unwrap();
+    }
+
+    let promote = ["standby", "promote", "--force"];
+    let refusing = launch(&c.places[0]);
+    await_problem(&c.places[0], "--repair");
+    for option in [&[][..], &["--without-store"]] {
+        let (_, told) = c.places[0].fails(&[&promote[..], &["--yes"], option].concat());
+        assert!(told.contains("discardMissingHistory"), "{told}");
+    }
+    refusing.kill();
+    c.set("ZEEBE_BROKER_INDEX_DISCARDMISSINGHISTORY", "true");
+    let consenting = launch(&c.places[0]);
+    await_problem(&c.places[0], "partition 1 was rebuilt");
+    let told = c.places[0].skep(&[&promote[..], &["--dry-run"]].concat());
+    assert!(told.contains("partition 1 was rebuilt"), "{told}");
+    consenting.kill();
+
+    let second = &b.places[0];
+    let _new = launch(second);
+    await_problem(second, "--repair");
+    for (path, bytes) in chunks.iter().zip(intact) {
+        std::fs::write(path, bytes).unwrap();
+    }
+    await_instances(second, "TERMINATED", 2);
+    second.skep(&[&promote[..], &["--yes"]].concat());
+    await_active(&b);
+    end_two(second);
+    await_instances(second, "TERMINATED", 4);
 }

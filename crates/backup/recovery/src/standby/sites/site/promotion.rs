@@ -284,6 +284,8 @@ impl Site {
         let newest_ms = quorum.points().map(|at| at.time_ms).max();
         quorum
             .exclude(|one| (!is_at(one, &point)).then(|| "is at another restore point".to_owned()));
+        // The only copy of some history may be at another point.
+        quorum.check(request.force).map_err(refused)?;
         let mut notes = quorum.notes();
         notes.push("Until the store responds again, nothing stops the old primary or another promotion, even with a lease".to_owned());
         response.send_replace(ChangeReport {
