@@ -79,7 +79,7 @@ pub use inventory::status::{
 pub use maintenance::collect;
 pub use maintenance::collect::{CollectOptions, CollectReport, collect};
 pub use maintenance::condemn::condemn_damaged;
-pub use maintenance::copy::{CopyError, CopyOptions, CopyReport, copy_backup};
+pub use maintenance::copy::{CopyError, CopyOptions, CopyReport, copy_backup, is_same_store};
 pub use maintenance::damage::{Finding, recheck_damaged, record_finding, record_shared_damage};
 pub use maintenance::delete::delete_backup;
 pub use maintenance::read_back::{PARTS, PartsRead, ReadBack, read_parts, stored_bytes};

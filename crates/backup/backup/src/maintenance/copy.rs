@@ -26,12 +26,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
 use skep_blob::{BlobErrorKind, BlobRef, PutOutcome};
+use skep_system::clock::process_nonce;
 use tokio::time::Instant;
 
 use crate::chunk::StoredObject;
 use crate::error::BackupError;
 use crate::format::document::exists;
-use crate::format::layout::{BackupObject, CHUNKS, ChunkName, MARKS};
+use crate::format::layout::{BackupObject, CHUNKS, ChunkName, MARKS, backup_dir};
 use crate::format::manifest::{ClusterManifest, PartitionManifest};
 use crate::format::marker::{Started, is_deleted, mark_started};
 use crate::history::{
@@ -54,6 +55,9 @@ const LISTINGS_MAX: u32 = 4;
 
 /// Backups that are compared to find out whether two stores are of the same cluster.
 const COMPARED_MAX: usize = 20;
+
+/// The prefix of objects that only test a store.
+const PROBES: &str = "probe";
 
 /// Options of a copy.
 #[derive(Clone, Debug)]
@@ -147,6 +151,35 @@ impl CopyError {
     fn target(error: impl Into<BackupError>) -> Self {
         Self::Target(error.into())
     }
+}
+
+/// Whether the target is the source under another name, such as a link or a second host name.
+pub async fn is_same_store(
+    from: &BlobRef,
+    to: &BlobRef,
+    backup: BackupId,
+    retry: &RetryPolicy,
+) -> Result<bool, CopyError> {
+    let list = async |store: &BlobRef, prefix: &str| {
+        let listing = || store.list(prefix).try_collect::<Vec<_>>();
+        retry.run(listing).await
+    };
+    let directory = backup_dir(backup);
+    let ours = list(from, &directory).await.map_err(CopyError::source)?;
+    let theirs = list(to, &directory).await.map_err(CopyError::target)?;
+    if !ours.iter().any(|object| theirs.contains(object)) {
+        return Ok(false);
+    }
+    // A file copy can have the same times, so only a new object proves it. It comes second because a
+    // locked bucket would keep one for each copy.
+    let probe = format!("{PROBES}/{:016x}", process_nonce());
+    let written = retry.run(|| to.put(&probe, Bytes::new())).await;
+    written.map_err(CopyError::target)?;
+    let probes = list(from, PROBES).await;
+    // Where it remains, it is small and has its own prefix.
+    let _ = to.delete(std::slice::from_ref(&probe)).await;
+    let probes = probes.map_err(CopyError::source)?;
+    Ok(probes.iter().any(|object| object.path == probe))
 }
 
 /// Copies a completed backup from one store to another. Copying it again costs little.

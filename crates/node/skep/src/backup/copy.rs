@@ -4,7 +4,7 @@ use std::path::Path;
 
 use indicatif::HumanBytes;
 use skep_backup::history::{Planner, Search, hold_for_copy};
-use skep_backup::{BackupId, CopyError, CopyReport, RetryPolicy};
+use skep_backup::{BackupId, CopyError, CopyReport, RetryPolicy, is_same_store};
 use skep_backup_service::store::{Purpose, open_store};
 use skep_blob::BlobStore;
 use skep_config::BackupStoreConfig;
@@ -33,15 +33,17 @@ pub async fn run(source: &BackupSource<'_>, id: BackupReference, to: &Path) -> R
     }
     let store = Store::at(&ours, config)?;
     let other = open_store(&theirs, Purpose::Write)?;
-    if other.location() == store.location() {
+    let is_latest = id == BackupReference::Latest;
+    let id = store.find_completed(id).await?;
+    let retry = RetryPolicy::default();
+    let is_same = is_same_store(store.blobs(), &other, id, &retry);
+    if other.location() == store.location() || is_same.await.map_err(failure)? {
         let text = format!(
             "{} describes the store that the backup is in: name another one",
             to.display()
         );
         return Err(Failure::new(Code::Usage, text));
     }
-    let is_latest = id == BackupReference::Latest;
-    let id = store.find_completed(id).await?;
     let begun_ms = now_ms();
     let report = store.copy(id, &other).await.map_err(failure)?;
     if report.has_archive

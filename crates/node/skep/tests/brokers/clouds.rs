@@ -174,6 +174,34 @@ fn a_cluster_is_restored_from_the_copy_of_its_lost_store() {
 }
 
 #[test]
+fn a_copy_to_the_same_store_is_refused_under_any_name() {
+    let place = Place::new(1);
+    let file = elsewhere(&place);
+    let broker = place.start();
+    place.take_backup(1);
+    assert_eq!(broker.stop(), Some(0));
+    let [store, copies] = ["backups", "copies"].map(|name| place.directory.path().join(name));
+    let copy = ["backup", "copy", "1", "--to", &file];
+    std::fs::remove_dir(&copies).unwrap();
+    std::os::unix::fs::symlink(&store, &copies).unwrap();
+    let (code, text) = place.fails(&copy);
+    assert!(code == 2 && text.contains("name another one"), "{text}");
+
+    // These files have the same times, but are another store.
+    std::fs::remove_file(&copies).unwrap();
+    let mut cp = std::process::Command::new("cp");
+    assert!(
+        cp.arg("-a")
+            .args([store, copies])
+            .status()
+            .unwrap()
+            .success()
+    );
+    let copied = place.skep(&copy);
+    assert!(copied.contains("0 objects copied"), "{copied}");
+}
+
+#[test]
 fn copies_of_encrypted_backups_are_not_left_readable() {
     let mut place = Place::new(1);
     let copies = elsewhere(&place);
