@@ -6,8 +6,11 @@ use futures::future::BoxFuture;
 use skep_protocol::Actor;
 
 use crate::instances::Mode;
-use crate::standby::PromoteTo;
-use crate::{Admin, Point, Reply, Request, Response, RestoreTarget, timestamp};
+use crate::standby::{ChangeOutcome, PromoteTo};
+use crate::{
+    Admin, BackupState, GetBackup, Point, Reply, Request, RequestError, Response, RestoreTarget,
+    timestamp,
+};
 
 /// An operator's request, and its outcome.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,7 +23,7 @@ pub struct Action {
     pub description: String,
     /// Its sender, if credentials were required.
     pub actor: Option<Arc<Actor>>,
-    /// Whether it was accepted.
+    /// Whether it was accepted, and had something to do.
     pub is_accepted: bool,
 }
 
@@ -51,9 +54,15 @@ pub async fn execute(
         is_accepted: false,
     };
     let mut open = Unanswered(auditor, Some(action));
+    let is_absent = deletes_absent_backup(admin, &request).await;
     let reply = admin.execute(request).await;
     if let Some(mut action) = open.1.take() {
-        action.is_accepted = reply.is_ok();
+        let futility = reply.as_ref().ok().and_then(|response| match is_absent {
+            true => Some("; it does not exist"),
+            false => is_unchanged(response).then_some("; nothing has changed"),
+        });
+        action.is_accepted = reply.is_ok() && futility.is_none();
+        action.description.extend(futility);
         if let Ok(Response::TakeNextBackup(id)) = &reply {
             action.description = format!("Backup {id}");
         }
@@ -61,6 +70,27 @@ pub async fn execute(
     }
     auditor.flush().await;
     reply
+}
+
+/// As in Zeebe, such a deletion succeeds, so its response does not tell.
+async fn deletes_absent_backup(admin: &dyn Admin, request: &Request) -> bool {
+    let Request::DeleteBackup(deletion) = request else {
+        return false;
+    };
+    match admin.execute(GetBackup { id: deletion.id }.into()).await {
+        Ok(Response::GetBackup(backup)) => backup.state == BackupState::DoesNotExist,
+        other => matches!(other, Err(RequestError::NotFound(_))),
+    }
+}
+
+fn is_unchanged(response: &Response) -> bool {
+    match response {
+        Response::Promote(it) | Response::Switchover(it) | Response::Rejoin(it) => {
+            it.outcome == ChangeOutcome::Unchanged
+        }
+        Response::AcceptEmptyStart(was_open) => !was_open,
+        _ => false,
+    }
 }
 
 /// Records a request that is abandoned after a timeout or a disconnection. It may take effect.
@@ -154,7 +184,7 @@ mod tests {
     use futures::FutureExt;
 
     use super::*;
-    use crate::{AcceptEmptyStart, RequestError, TakeBackup};
+    use crate::{AcceptEmptyStart, TakeBackup};
 
     struct Log(Sender<Action>);
 
@@ -177,6 +207,9 @@ mod tests {
                     Box::pin(async { Ok(Response::TakeBackup(())) })
                 }
                 Request::TakeBackup(TakeBackup { id: 2 }) => Box::pin(std::future::pending()),
+                Request::AcceptEmptyStart(_) => {
+                    Box::pin(async { Ok(Response::AcceptEmptyStart(false)) })
+                }
                 _ => Box::pin(async { Err(RequestError::Unsupported) }),
             }
         }
@@ -189,7 +222,7 @@ mod tests {
         let backups = [1, 2, 3].map(|id| Request::from(TakeBackup { id }));
         for request in backups
             .into_iter()
-            .chain([AcceptEmptyStart { dry_run: true }.into()])
+            .chain([true, false].map(|dry_run| AcceptEmptyStart { dry_run }.into()))
         {
             let _ = execute(&ByBackupId, request, (&log, None)).now_or_never();
         }
@@ -202,6 +235,10 @@ mod tests {
             ("Backup 1", true),
             ("Backup 2; the outcome is unknown", false),
             ("Backup 3", false),
+            (
+                "Without the data in the backup store; nothing has changed",
+                false,
+            ),
         ];
         assert_eq!(
             outcomes,

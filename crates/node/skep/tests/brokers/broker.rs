@@ -8,7 +8,11 @@ use std::net::TcpStream;
 use std::process::Stdio;
 use std::time::Instant;
 
+use serde_json::json;
+
+use crate::backed_up_index::post;
 use crate::common::{PAUSE, Place, Running, SKEP, TIMEOUT, free_port, repository, request};
+use crate::sinks::servers::eventually;
 
 fn order() -> String {
     repository()
@@ -395,4 +399,33 @@ fn single_broker_does_not_start_without_its_internal_port() {
     );
     let (_, text) = place.fails(&["broker"]);
     assert!(text.contains(variable), "{text}");
+}
+
+#[test]
+fn deleting_an_absent_backup_is_audited_as_a_failure() {
+    let mut place = Place::new(1);
+    let port = place.serve_rest();
+    let _broker = place.start();
+    place.take_backup(1);
+    for id in [1, 1, 7] {
+        let path = format!("/actuator/backupRuntime/{id}");
+        assert_eq!(place.ask("DELETE", &path, "").0, 204);
+    }
+    let expected = [
+        r#""Backup 1" "SUCCESS""#,
+        r#""Backup 1; it does not exist" "FAIL""#,
+        r#""Backup 7; it does not exist" "FAIL""#,
+    ];
+    eventually(|| {
+        let found = post(port, "audit-logs/search", &json!({}));
+        let entries = found["items"].as_array().unwrap().iter();
+        let deletions = entries.filter(|it| it["action"] == "DELETE_BACKUP");
+        let shown = deletions.map(|it| format!("{} {}", it["entityDescription"], it["result"]));
+        let shown = std::collections::BTreeSet::from_iter(shown);
+        shown
+            .iter()
+            .eq(expected)
+            .then_some(())
+            .ok_or(found.to_string())
+    });
 }
