@@ -43,11 +43,22 @@ pub(crate) enum Checksum {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ResponseHeaders(pub(crate) Arc<OnceLock<HeaderMap>>);
 
+/// A certificate that the authorities of a CA bundle do not confirm.
+#[derive(Debug, thiserror::Error)]
+#[error("{source}")]
+pub(crate) struct NotInBundle {
+    /// The setting that names the bundle.
+    pub(crate) setting: &'static str,
+    source: Error,
+}
+
 /// The connections of a store, shared by all its clients.
 #[derive(Clone, Debug)]
 pub(crate) struct Connector {
     client: Client,
     checksum: Checksum,
+    /// The setting that names its CA bundle, if it has one.
+    bundle: Option<&'static str>,
 }
 
 /// When the client tries again. Even if it starts after the longest pause, the last attempt ends
@@ -74,9 +85,9 @@ impl Connector {
         Self::trusting(None, call_timeout, checksum)
     }
 
-    /// The same with only the certificate authorities in this file, if there is one.
+    /// The same with only the certificate authorities in the file that a setting names, if any.
     pub(crate) fn trusting(
-        authorities: Option<PathBuf>,
+        authorities: Option<(PathBuf, &'static str)>,
         call_timeout: Duration,
         checksum: Checksum,
     ) -> object_store::Result<Self> {
@@ -84,6 +95,7 @@ impl Connector {
         // limits an attempt up to the response's headers.
         let attempt_timeout = call_timeout / 3;
         let connect_timeout = CONNECT_TIMEOUT.min(attempt_timeout);
+        let (authorities, bundle) = authorities.unzip();
         let (store, tls) = match authorities {
             None => ("TLS", Tls::of_public_servers(Protocol::Http1)),
             authorities => {
@@ -106,7 +118,17 @@ impl Connector {
         Ok(Self {
             client: Client::new(connector, attempt_timeout),
             checksum,
+            bundle,
         })
+    }
+
+    fn request_error(&self, source: Error) -> HttpError {
+        match self.bundle {
+            Some(setting) if source.kind() == ErrorKind::Certificate => {
+                HttpError::new(HttpErrorKind::Unknown, NotInBundle { setting, source })
+            }
+            _ => http_error(source),
+        }
     }
 }
 
@@ -128,7 +150,8 @@ impl HttpService for Connector {
         }
         let wanted = request.extensions_mut().remove::<ResponseHeaders>();
         let request = request.map(|body| body.map_err(io::Error::other).boxed());
-        let response = self.client.stream(request).await.map_err(http_error)?;
+        let response = self.client.stream(request).await;
+        let response = response.map_err(|error| self.request_error(error))?;
         let (head, body) = response.into_parts();
         if let Some(wanted) = wanted.filter(|_| head.status.is_success()) {
             wanted.0.get_or_init(|| head.headers.clone());

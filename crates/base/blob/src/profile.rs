@@ -120,10 +120,15 @@ impl Profiles {
         }
     }
 
-    /// The file with the certificate authorities that replace the system's.
-    pub(crate) fn authorities(&self) -> Option<PathBuf> {
-        let file = self.ca_bundle.clone().or_else(|| self.setting("ca_bundle"));
-        file.map(PathBuf::from)
+    /// The file with the certificate authorities that replace the system's, and what names it.
+    pub(crate) fn authorities(&self) -> Option<(PathBuf, &'static str)> {
+        match &self.ca_bundle {
+            Some(file) => Some((file.into(), "AWS_CA_BUNDLE")),
+            None => Some((
+                self.setting("ca_bundle")?.into(),
+                "the AWS profile's ca_bundle",
+            )),
+        }
     }
 
     /// The identity of the selected profile or, without one, of the profile `default`, if it has

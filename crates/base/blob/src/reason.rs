@@ -6,6 +6,7 @@ use quick_xml::escape::unescape;
 use crate::BlobErrorKind;
 use skep_http_client::{ProxyError, refused_certificate};
 
+use crate::connect::NotInBundle;
 use crate::credentials::NoCredentials;
 use crate::provider::{Provider, is_full, wants_bucket_in_host};
 
@@ -27,6 +28,8 @@ pub(crate) struct Answer {
     silence: bool,
     /// Why TLS rejects the certificate.
     certificate: Option<String>,
+    /// The setting that decides which authorities are trusted.
+    trust: &'static str,
     /// The problem with the proxy.
     proxy: Option<String>,
     /// Whether no credentials could be had, so that the store was not asked.
@@ -41,7 +44,7 @@ impl Answer {
         let mut source = std::error::Error::source(e);
         let (mut connection, mut silence) = (false, false);
         let (mut certificate, mut proxy, mut no_credentials) = (None, None, false);
-        let mut cause = None;
+        let (mut cause, mut trust) = (None, "SSL_CERT_FILE");
         while let Some(inner) = source {
             cause = Some(inner.to_string()).filter(|it| {
                 it.len() <= SHOWN_MAX
@@ -50,6 +53,9 @@ impl Answer {
                         .all(|c| c.is_ascii_alphanumeric() || " -_.,:`".contains(c))
             });
             certificate = certificate.or_else(|| refused_certificate(inner));
+            if let Some(refusal) = inner.downcast_ref::<NotInBundle>() {
+                trust = refusal.setting;
+            }
             proxy = proxy.or_else(|| inner.downcast_ref().map(ProxyError::to_string));
             if let Some(http) = inner.downcast_ref::<HttpError>() {
                 connection = true;
@@ -71,6 +77,7 @@ impl Answer {
             connection,
             silence,
             certificate,
+            trust,
             proxy,
             no_credentials,
             cause,
@@ -162,9 +169,9 @@ impl Answer {
 
     pub(crate) fn text(&self) -> String {
         if let Some(certificate) = &self.certificate {
-            let key = self.provider.endpoint_key();
+            let (key, trust) = (self.provider.endpoint_key(), self.trust);
             return format!(
-                "its certificate is not accepted: {certificate}; set SSL_CERT_FILE to a file with the certificate of the store or of the authority that issued it, or correct {key}"
+                "its certificate is not accepted: {certificate}; set {trust} to a file with the certificate of the store or of the authority that issued it, or correct {key}"
             );
         }
         if let Some(proxy) = &self.proxy {

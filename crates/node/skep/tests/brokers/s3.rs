@@ -195,7 +195,21 @@ fn backup_over_https_needs_a_trusted_certificate() {
     assert_eq!(code, 3, "{text}");
     assert!(text.contains("SSL_CERT_FILE"), "{text}");
 
-    // It takes precedence.
+    // These take precedence.
+    let profile = keys.path().join("profile");
+    let settings = format!("[default]\nca_bundle = {}\n", other.display());
+    std::fs::write(&profile, settings).unwrap();
+    for (variable, file, advised) in [
+        ("AWS_CONFIG_FILE", &profile, "profile's ca_bundle"),
+        ("AWS_CA_BUNDLE", &other, "set AWS_CA_BUNDLE"),
+    ] {
+        place.set(variable, file.to_str().unwrap());
+        let (_, text) = place.fails(&["restore", "--backupId=1"]);
+        assert!(
+            text.contains(advised) && !text.contains("SSL_CERT_FILE"),
+            "{text}"
+        );
+    }
     place.set("AWS_CA_BUNDLE", certificate_file.to_str().unwrap());
     place.skep(&["restore", "--backupId=1"]);
     let broker = place.start();
