@@ -26,3 +26,5 @@ pub(super) const LISTED_BYTES_MAX: usize = 1 << 20;
 pub(super) const ENTRY_BYTES: usize = 200;
 /// Partitions whose archives are read in parallel for that; each holds one segment in memory.
 pub(super) const PARTITIONS_COUNTED_AT_ONCE: usize = 8;
+/// Keys of erased messages that are kept to leave those out of the list. With more, none is listed.
+pub(super) const ERASED_MESSAGES_MAX: usize = 1_000_000;

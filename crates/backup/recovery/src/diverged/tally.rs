@@ -1,18 +1,20 @@
 //! Counts records by tenant and process, as the preview of a restore shows them. Pure.
 //!
-//! **Invariant**: memory is bounded, and the result fits into a node message.
+//! **Invariants**
+//! - Memory is bounded, and the result fits into a node message.
+//! - The lists have no business id of an erased instance, and none of its messages.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skep_admin::instances::InstanceKey;
 use skep_admin::{ArchivedWork, Dropped, DroppedInstance, DroppedMessage, DroppedWork};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{
-    DeploymentIntent, Intent, JobIntent, MessageIntent, ProcessInstanceIntent, Record, RecordType,
-    RecordValue, UserTaskIntent, values,
+    DeploymentIntent, Intent, JobIntent, Key, MessageIntent, ProcessInstanceIntent, Record,
+    RecordType, RecordValue, UserTaskIntent, values,
 };
 
-use super::limits::{COUNTED_ROWS_MAX, ENTRY_BYTES, LISTED_BYTES_MAX};
+use super::limits::{COUNTED_ROWS_MAX, ENTRY_BYTES, ERASED_MESSAGES_MAX, LISTED_BYTES_MAX};
 
 /// The work of the records so far. Those of each partition come in order.
 #[derive(Default)]
@@ -21,7 +23,9 @@ pub(super) struct Tally {
     /// By partition. Instances with lower keys are part of the restore point.
     first_started: BTreeMap<u32, i64>,
     instances: BTreeMap<i64, DroppedInstance>,
-    messages: Vec<DroppedMessage>,
+    messages: Vec<(i64, DroppedMessage)>,
+    /// A message can be on another partition than its erasure, and so be read after it.
+    erased_messages: BTreeSet<i64>,
     /// What the lists may still take.
     free_bytes: usize,
     is_cut: bool,
@@ -44,9 +48,27 @@ impl Tally {
 
     pub fn add(&mut self, records: &[Record], partition: u32) {
         for record in records {
+            if let RecordValue::HistoryDeletion(deletion) = &record.value {
+                self.erase(record.record_type, deletion, partition);
+            }
             if record.record_type == RecordType::Event {
                 self.add_event(record, partition);
             }
+        }
+    }
+
+    fn erase(&mut self, kind: RecordType, deletion: &values::HistoryDeletion, partition: u32) {
+        let instance = Key(deletion.resource_key);
+        // These steps have no event.
+        let is_step = deletion.only_messages() || instance.partition() != i64::from(partition);
+        if kind != RecordType::Event && !(kind == RecordType::Command && is_step) {
+            return;
+        }
+        if let Some(listed) = self.instances.get_mut(&instance.0) {
+            listed.business_id = None;
+        }
+        if self.erased_messages.len() < ERASED_MESSAGES_MAX {
+            self.erased_messages.extend(deletion.messages());
         }
     }
 
@@ -74,12 +96,13 @@ impl Tally {
             (Intent::Message(MessageIntent::Published), V::Message(message)) => {
                 self.count(record, None, |it| &mut it.messages);
                 if self.reserve(&[&message.name, &message.correlation_key, &message.message_id]) {
-                    self.messages.push(DroppedMessage {
+                    let listed = DroppedMessage {
                         tenant_id: record.tenant.id().to_owned(),
                         name: message.name.clone(),
                         correlation_key: message.correlation_key.clone(),
                         message_id: given(&message.message_id),
-                    });
+                    };
+                    self.messages.push((record.key.0, listed));
                 }
             }
             // All partitions record it.
@@ -159,14 +182,18 @@ impl Tally {
 
     /// `is_read` says whether the archive of the timeline was read to its end.
     pub fn finish(self, timeline: u32, is_read: bool) -> Dropped {
+        let knows_erased = self.erased_messages.len() < ERASED_MESSAGES_MAX;
+        let messages = self.messages.into_iter();
+        let messages =
+            messages.filter(|(key, _)| knows_erased && !self.erased_messages.contains(key));
         Dropped {
             work: self.rows.into_values().collect(),
             is_incomplete: true,
             archived: Some(ArchivedWork {
                 timeline,
                 instances: self.instances.into_values().collect(),
-                messages: self.messages,
-                is_cut: self.is_cut || !is_read,
+                messages: messages.map(|(_, listed)| listed).collect(),
+                is_cut: self.is_cut || !is_read || !knows_erased,
                 has_gap: self.has_gap,
             }),
             ..Dropped::default()

@@ -6,8 +6,8 @@ use skep_backup::BackupId;
 use skep_backup::history::{Cause, History, Origin, Timeline};
 use skep_protocol::access::{Grants, IdSet, Permission, ResourceType, Rights};
 use skep_protocol::{
-    Intent, JobIntent, Key, MessageIntent, OperationReference, Position, ProcessInstanceIntent,
-    Record, RecordType, RecordValue, Tenant, UserIntent, values,
+    HistoryDeletionIntent, Intent, JobIntent, Key, MessageIntent, OperationReference, Position,
+    ProcessInstanceIntent, Record, RecordType, RecordValue, Tenant, UserIntent, values,
 };
 
 use super::work::Place;
@@ -233,4 +233,64 @@ fn promotion_from_before_a_switchover_leaves_out_its_timeline() {
         let left = pass::left_by_last_promotion(&history).map(|one| one.number);
         assert_eq!(Vec::from_iter(left), expected);
     }
+}
+
+#[test]
+fn dropped_work_lists_no_ids_of_erased_instances() {
+    let (first, second) = (1 << 51, 2 << 51);
+    let started = |key, id: &str| {
+        let value = values::ProcessInstance {
+            process_instance_key: key,
+            business_id: id.into(),
+            ..Default::default()
+        };
+        event(key, ProcessInstanceIntent::ElementActivating, value)
+    };
+    let published = |key, id: &str| {
+        let value = values::Message {
+            correlation_key: id.into(),
+            ..Default::default()
+        };
+        event(key, MessageIntent::Published, value)
+    };
+    let deletion = |record_type, resource_key, message, only_messages| {
+        let dependents = values::Dependents {
+            messages: vec![message],
+            only_messages,
+            ..Default::default()
+        };
+        let value = values::HistoryDeletion {
+            resource_key,
+            dependents: Some(Box::new(dependents)),
+            ..Default::default()
+        };
+        Record {
+            record_type,
+            ..event(resource_key, HistoryDeletionIntent::Deleted, value)
+        }
+    };
+    let mut tally = tally::Tally::new(true);
+    let of_first = [
+        started(first + 1, "secret"),
+        started(first + 2, "kept"),
+        published(first + 3, "secret"),
+        deletion(RecordType::Command, first + 1, first + 3, true),
+        deletion(RecordType::Event, first + 1, second + 1, false),
+        // It is rejected, because the instance is running.
+        deletion(RecordType::Command, first + 2, second + 2, false),
+    ];
+    tally.add(&of_first, 1);
+    let of_second = [
+        published(second + 1, "secret"),
+        published(second + 2, "kept"),
+        published(second + 3, "secret"),
+        // The archive of partition 1 ends before this erasure.
+        deletion(RecordType::Command, first + 9, second + 3, false),
+    ];
+    tally.add(&of_second, 2);
+    let listed = tally.finish(1, true).archived.unwrap();
+    let ids = listed.instances.iter().map(|it| it.business_id.as_deref());
+    assert_eq!(Vec::from_iter(ids), [None, Some("kept")]);
+    let keys = listed.messages.iter().map(|it| &*it.correlation_key);
+    assert_eq!(Vec::from_iter(keys), ["kept"]);
 }

@@ -313,8 +313,10 @@ impl Service for AdminService {
                 self.restore_options(request.restore_identity, request.restore_erased),
             )
             .await?;
-        // The store does not know of work that has not reached it.
-        let status = self.node.metrics.kept.recovery().filter(|_| is_stored);
+        // The store does not know of work that has not reached it. After an empty start, this status
+        // is about the empty cluster, and would seem to be about the data that is restored.
+        let is_relevant = is_stored && self.node.membership.empty_start_problem().is_none();
+        let status = self.node.metrics.kept.recovery().filter(|_| is_relevant);
         check.notes.extend(status.and_then(|status| status.problem));
         super::dropped_work::add(&self.node, &request.target, &mut check).await;
         if let Some(dropped) = check.dropped.as_mut().filter(|_| !request.restore_erased) {

@@ -11,6 +11,7 @@ use crate::common::cluster::{Cluster, await_ready, begin};
 use crate::common::orders::deploy;
 use crate::common::restorable::files_below;
 use crate::common::{Place, repository, text_of};
+use crate::identity_recovery::{User, secure};
 use crate::restore_preview::await_archive;
 use crate::sinks::servers::eventually;
 
@@ -30,12 +31,12 @@ fn run(place: &Place, command: &str) -> String {
     place.skep(&words)
 }
 
-/// Starts an order, and returns its partition.
+/// Starts an order, and returns its key.
 fn start(port: u16, business_id: &str) -> u64 {
     let order = json!({"processDefinitionId": "order", "businessId": business_id});
     let started = post(port, "process-instances", &order);
     let key = started["processInstanceKey"].as_str().unwrap();
-    key.parse::<u64>().unwrap() >> 51
+    key.parse().unwrap()
 }
 
 /// Kills all brokers and deletes their data. Returns the business ids that the store has, in the
@@ -55,7 +56,13 @@ fn lose_cluster(cluster: &Cluster, port: u16) -> [BTreeSet<String>; 2] {
     await_archive(first);
     let archived = archive();
     let mut late = BTreeSet::from_iter((0..9).map(|number| format!("late-{number}")));
-    late.retain(|id| start(port, id) != BEHIND);
+    let is_archived = |key: &u64| key >> 51 != BEHIND;
+    late.retain(|id| is_archived(&start(port, id)));
+    let mut erased = (0..9).map(|number| start(port, &format!("gone-{number}")));
+    let erased = erased.find(is_archived).unwrap().to_string();
+    for verb in ["cancel", "delete"] {
+        first.insist(&["instances", verb, &erased, "--yes"]);
+    }
     // These keys belong to three different partitions.
     for key in ["claim-a", "claim-b", "claim-c"] {
         let message = json!({"name": "paid", "correlationKey": key, "timeToLive": 3_600_000});
@@ -78,6 +85,10 @@ fn offered<'a>(printed: &'a str, late: &BTreeSet<String>) -> &'a str {
         "{printed}"
     );
     let words = || printed.split_whitespace();
+    assert!(
+        words().any(|it| it == "TERMINATED") && !printed.contains("gone-"),
+        "{printed}"
+    );
     let listed = words().filter(|it| it.starts_with("late-"));
     assert_eq!(
         BTreeSet::from_iter(listed.map(str::to_owned)),
@@ -114,6 +125,7 @@ fn three_commands_recover_all_that_the_store_has() {
     let words = Vec::from_iter(restore.split(' ').skip(1));
     first.insist(&[&words[..], &["--dry-run"]].concat());
     let printed = stdout(first.run(&[&words[..], &["--yes"]].concat()));
+    assert!(!printed.contains("cannot be restored"), "{printed}");
     let command = offered(&printed, &late);
     assert_eq!(offered(&offline, &late), command);
     assert!(
@@ -135,6 +147,41 @@ fn three_commands_recover_all_that_the_store_has() {
     });
     let messages = post(port, "messages/search", &json!({}));
     assert_eq!(messages["items"].as_array().unwrap().len(), 2, "{messages}");
+}
+
+#[test]
+fn with_sign_in_an_operator_can_be_added_after_the_loss() {
+    let mut cluster = Cluster::new(3, 3, 3);
+    cluster.places.iter_mut().for_each(secure);
+    let brokers = cluster.start();
+    let root = User(&cluster.places[0], "root", "first");
+    root.signs_in();
+    root.does(&[
+        "deploy order.bpmn --tenant <default>",
+        "start order --tenant <default>",
+        "backup take 1 --wait",
+    ]);
+    drop(brokers);
+    cluster.places.iter().for_each(Place::lose_data);
+
+    cluster.set("MANAGEMENT_SERVER_AUTHENTICATION_MODE", "BASIC");
+    cluster.set("MANAGEMENT_SERVER_AUTHENTICATION_BASIC_USERS", "op:sesame");
+    let _brokers = Vec::from_iter(cluster.places.iter().map(begin));
+    let first = &cluster.places[0];
+    let (root, operator) = (User(first, "root", "first"), User(first, "op", "sesame"));
+    let succeeds = |user: User<'_>, line: &str| {
+        eventually(|| match user.run(line) {
+            (0, printed) => Ok(printed),
+            (_, refusal) => Err(refusal),
+        })
+    };
+    succeeds(operator, "restore cluster --dry-run");
+    assert_eq!(first.ask("POST", "/v2/restore", r#"{"to": "now"}"#).0, 401);
+    operator.does(&["restore cluster --yes"]);
+    cluster.places.iter().for_each(await_ready);
+    root.signs_in();
+    assert!(succeeds(root, "instances").contains("ACTIVE"));
+    operator.does(&["backup take 2 --wait"]);
 }
 
 #[test]
