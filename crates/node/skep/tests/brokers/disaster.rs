@@ -43,6 +43,8 @@ fn start(port: u16, business_id: &str) -> u64 {
 /// restore point and after it.
 fn lose_cluster(cluster: &Cluster, port: u16) -> [BTreeSet<String>; 2] {
     let (brokers, first) = (cluster.start(), &cluster.places[0]);
+    // A base backup that came later would have the work that is to be dropped.
+    await_archive(first);
     deploy(first);
     start(port, "early");
     first.take_backup(1);
