@@ -72,6 +72,7 @@ pub fn open(
         all.for_each(|one| partitions.set_failed(one.id, reason.clone()));
     }
     skep_cluster::layout::open(config, &router);
+    crate::in_place::facts::hold_row_exports(config, &router, &facts);
     Ok(Primary {
         record: Arc::new(RecordService::new(
             config, data, register, &router, exporters,

@@ -11,6 +11,7 @@
 //! - Questions run on a few threads of their own; when too many wait, further ones are refused.
 
 pub mod backlog;
+mod erasing;
 mod feeding;
 pub mod pins;
 mod replacing;
@@ -39,6 +40,7 @@ use skep_system::cluster_clock::ClusterClock;
 use tracing::warn;
 
 use crate::index::backlog::Backlog;
+use crate::index::erasing::Erasing;
 use crate::index::feeding::{Feeding, Thread};
 use crate::index::pins::Pins;
 use crate::index::restoring::{RESTORING, Restoring};
@@ -89,6 +91,7 @@ pub struct Indexes {
     log_disk_bytes: u64,
     searchers: Searchers,
     running: Mutex<Vec<Running>>,
+    erasing: Arc<Erasing>,
 }
 
 struct Running {
@@ -107,6 +110,7 @@ pub(crate) struct RowSource {
     pub shown: Arc<Shown>,
     pub hold: Arc<Hold>,
     pub log: Arc<Subscription>,
+    pub erasing: Arc<Erasing>,
 }
 
 /// How far an index is.
@@ -139,6 +143,7 @@ impl Indexes {
             log_disk_bytes: disk_bytes(&config.data.directory)?,
             searchers: Searchers::spawn()?,
             running: Mutex::default(),
+            erasing: Arc::default(),
         })))
     }
 
@@ -197,7 +202,19 @@ impl Indexes {
             shown: Arc::clone(&one.shown),
             hold: Arc::clone(&one.hold),
             log: Arc::clone(&one.log),
+            erasing: Arc::clone(&self.erasing),
         })
+    }
+
+    /// Holds the row exporters of a partition back until [`Indexes::erased`].
+    pub fn await_erasures(&self, partition: PartitionId) {
+        self.erasing.begin(partition);
+    }
+
+    /// Notes that a partition has repeated the erasures from before a restore.
+    pub fn erased(&self, partition: PartitionId) {
+        let end = self.row_source(partition).map(|it| it.log.end());
+        self.erasing.end(partition, end.unwrap_or_default());
     }
 
     /// Whether backups have the indexes.

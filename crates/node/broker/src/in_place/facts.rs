@@ -9,7 +9,7 @@ use skep_config::BrokerConfig;
 use skep_dispatch::Brokers;
 use skep_engine::tables::facts::{FactSet, remove_known};
 use skep_protocol::values::Facts;
-use skep_protocol::{Actor, Command, FactsIntent, Feature, Key, PartitionId};
+use skep_protocol::{Actor, Command, FactsIntent, Feature, FeatureLevel, Key, PartitionId};
 use skep_recovery::facts::{FactSets, Partitions, Unmerged};
 use tokio::time::timeout;
 use tracing::warn;
@@ -28,6 +28,22 @@ pub fn unmerged(config: &BrokerConfig) -> Result<Unmerged, BrokerError> {
             "{error}. Delete the file: the broker then reads the erasures from the backup store while it serves"
         ))
     })
+}
+
+/// Makes the row exporters wait for the erasures, unless the cluster is held at a level without them.
+pub fn hold_row_exports(config: &BrokerConfig, router: &Router, facts: &Unmerged) {
+    let limit = config.cluster.max_feature_level.map(FeatureLevel);
+    let may_merge = limit.is_none_or(|level| level.supports(Feature::Facts));
+    for (partition, has_erasures) in facts.partitions() {
+        if let Some(indexes) = router
+            .local
+            .role
+            .indexes()
+            .filter(|_| may_merge && has_erasures)
+        {
+            indexes.await_erasures(partition);
+        }
+    }
 }
 
 /// Has the leader of a partition merge facts.
@@ -110,6 +126,9 @@ impl Partitions for OwnPartitions {
     }
 
     fn merged(&self, partition: PartitionId) {
+        if let Some(indexes) = self.0.local.role.indexes() {
+            indexes.erased(partition);
+        }
         if let Some(gate) = self.0.local.role.closed_facts_gate() {
             gate.open(partition);
         }

@@ -121,6 +121,9 @@ impl Driver {
                 Err(format!("the index has failed: {why}"))
             });
         };
+        if (self.source.erasing).concerns(self.seen.partition, &self.source.shown) {
+            return Ok(RETRY_MIN);
+        }
         let failed = |error: ReplicationError| {
             if let ReplicationError::Index(IndexError::Damaged { .. }) = error {
                 index.set_damaged();

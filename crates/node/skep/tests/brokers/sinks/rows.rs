@@ -48,11 +48,20 @@ fn backfill_restore_undo_deletion_and_purge_reach_the_database() {
     post(port, keys[0], "deletion");
     database.await_sql(STATES, "ACTIVE 4");
     database.await_sql("SELECT count(*) FROM skep.job", "4");
+    database.sql(
+        "CREATE TABLE public.written (key bigint);
+        CREATE FUNCTION public.note() RETURNS trigger SECURITY DEFINER LANGUAGE plpgsql AS
+            'BEGIN INSERT INTO public.written VALUES (NEW.process_instance_key); RETURN NEW; END';
+        CREATE TRIGGER note AFTER INSERT ON skep.process_instance
+            FOR EACH ROW EXECUTE FUNCTION public.note()",
+    );
     place.skep(&["restore", "undo", "--yes"]);
     await_ready(&place);
-    // New work follows the repeated erasure.
     create(&place, 1);
     database.await_sql(STATES, "ACTIVE 6, TERMINATED 1");
+    // The erased instance has not returned even for a moment.
+    let written = format!("SELECT bool_or(key = {}) FROM public.written", keys[0]);
+    database.await_sql(&written, "f");
 
     let (status, text) = place.ask("POST", "/actuator/cluster/purge", "");
     assert!(status < 300, "{text}");
