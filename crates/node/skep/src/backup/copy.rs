@@ -45,7 +45,17 @@ pub async fn run(source: &BackupSource<'_>, id: BackupReference, to: &Path) -> R
         return Err(Failure::new(Code::Usage, text));
     }
     let begun_ms = now_ms();
-    let report = store.copy(id, &other).await.map_err(failure)?;
+    let mut report = store.copy(id, &other).await.map_err(failure)?;
+    let check = async || match is_latest {
+        true => check(&**store.blobs(), &*other, id).await,
+        false => Ok(()),
+    };
+    let mut checked = check().await;
+    if checked.as_ref().is_err_and(|it| it.code() == Code::Damaged) {
+        let repair = store.repair_copy(id, &other).await.map_err(failure)?;
+        report.repaired += repair.repaired;
+        checked = check().await;
+    }
     if report.has_archive
         && let Err(error) = hold(&ours, &*other, begun_ms).await
     {
@@ -60,10 +70,7 @@ pub async fn run(source: &BackupSource<'_>, id: BackupReference, to: &Path) -> R
         );
     }
     print(id, &other.location(), report, source.json)?;
-    match is_latest {
-        true => check(&**store.blobs(), &*other, id).await,
-        false => Ok(()),
-    }
+    checked
 }
 
 /// Keeps retention in the source from deleting what the next copy needs.

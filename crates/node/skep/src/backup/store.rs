@@ -111,11 +111,26 @@ impl Store {
 
     /// Copies a backup to another store.
     pub async fn copy(&self, id: BackupId, to: &BlobRef) -> Result<CopyReport, CopyError> {
+        self.copy_verified(id, to, self.config.backup.keeper.verify_within)
+            .await
+    }
+
+    /// The same, but reads the copy back however recently that was done.
+    pub async fn repair_copy(&self, id: BackupId, to: &BlobRef) -> Result<CopyReport, CopyError> {
+        self.copy_verified(id, to, Some(Duration::ZERO)).await
+    }
+
+    async fn copy_verified(
+        &self,
+        id: BackupId,
+        to: &BlobRef,
+        verify_within: Option<Duration>,
+    ) -> Result<CopyReport, CopyError> {
         let progress = progress::shown("copied");
         let options = CopyOptions {
             parallelism: READS,
             holder: holder("copy"),
-            verify_within: self.config.backup.keeper.verify_within,
+            verify_within,
             now_ms: now_ms(),
             retry: RetryPolicy::default(),
         };

@@ -9,9 +9,11 @@ use skep_blob::testkit::conforms;
 use skep_blob::{AzureConfig, AzureCredentials, CloudBlobStore, Credentials, GcsConfig, S3Config};
 
 use crate::common::clouds::{ACCOUNT, ACCOUNT_KEY, BUCKET, Emulator, place_with};
+use crate::common::restorable::files_below;
 use crate::common::s3::{self, S3};
 use crate::common::seaweed::Seaweed;
 use crate::common::{Place, repository};
+use crate::restore_preview::await_archive;
 
 /// Checks the store, takes two backups, loses everything, restores the first one, and deletes it.
 fn backs_up_and_restores(place: &Place) {
@@ -199,6 +201,28 @@ fn a_copy_to_the_same_store_is_refused_under_any_name() {
     );
     let copied = place.skep(&copy);
     assert!(copied.contains("0 objects copied"), "{copied}");
+}
+
+#[test]
+fn a_copy_replaces_the_damaged_segment_that_it_finds() {
+    let mut place = Place::new(1);
+    place.use_backup_defaults();
+    let file = elsewhere(&place);
+    let broker = place.start();
+    await_archive(&place);
+    place.take_backup(1);
+    let order = repository().join("examples/order.bpmn");
+    place.skep(&["deploy", order.to_str().unwrap()]);
+    assert_eq!(broker.stop(), Some(0));
+    let copy = ["backup", "copy", "latest", "--to", &file, "--json"];
+    place.skep(&copy);
+    let segments = files_below(&place.directory.path().join("copies/journal"));
+    let last = segments.iter().max().unwrap();
+    let intact = std::fs::read(last).unwrap();
+    std::fs::write(last, vec![0; intact.len()]).unwrap();
+    let told = place.skep(&copy);
+    assert!(told.contains(r#""repairedObjects":1"#), "{told}");
+    assert_eq!(std::fs::read(last).unwrap(), intact);
 }
 
 #[test]
