@@ -224,6 +224,16 @@ const PLAIN: &[&[Operation]] = &[
     ],
     // The index of a partition that no backup has yet is rebuilt from the log archive.
     &[resize(3, 1), History(Threat::StoreOutage)],
+    // The same after a restore into another layout.
+    &[
+        resize(3, 1),
+        Restore {
+            selection: NEWEST,
+            brokers: 1,
+            partitions: 2,
+        },
+        History(Threat::StoreOutage),
+    ],
 ];
 
 /// The store fails when one of these operations changes its history.

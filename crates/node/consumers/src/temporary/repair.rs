@@ -4,9 +4,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use skep_config::BrokerConfig;
-use skep_exporter::{Lineage as _, Progress};
+use skep_exporter::{Descent, Lineage as _, Progress};
 use skep_index::Retention;
 use skep_index::given::{ArchivedIndex, NotGiven};
+use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_protocol::{PartitionId, Position};
 use tracing::warn;
 
@@ -44,7 +45,11 @@ impl ArchivedIndex for Context {
         };
         // Without a backup of the index, nothing shows that the archive will ever reach the state.
         // But an added partition may be newer than every backup, and is archived from its start.
-        let first = Position(i64::from(!self.lineage.may_be_added()));
+        // A restore into the configured layout forgets that it was added.
+        let is_restored = self.lineage.descent().map_err(NotGiven::Failed)? != Descent::Start;
+        let may_be_added = self.lineage.may_be_added()
+            || is_restored && self.lineage.partition != DEPLOYMENT_PARTITION;
+        let first = Position(i64::from(!may_be_added));
         let (target, bases) = (progress.position, first..=progress.position);
         let mut rebuild =
             Rebuild::plan(self, target, bases, retention).map_err(NotGiven::Failed)?;
