@@ -35,7 +35,8 @@ use skep_partition::consensus::ConsensusEvents;
 use skep_partition::limits::ReplicaLimits;
 use skep_partition::thread::ReplicaThread;
 use skep_partition::{
-    BoxedReplica, CrashMarkerFile, LocalPosition, Receiver, ReplicaConfig, ReplicaError, next_after,
+    BoxedReplica, CrashMarkerFile, FrozenContent, LocalPosition, Receiver, ReplicaConfig,
+    ReplicaError, next_after,
 };
 use skep_protocol::{NodeId, PartitionId};
 use skep_raft::{RaftHandle, RaftNode, RaftOptions, RaftPeers, Subscribers};
@@ -190,13 +191,26 @@ async fn start_replica(
     if let Some(indexes) = indexes {
         let inbox = partition.inbox.clone();
         let archive = archived_index(&shared.config, id, (exporters, indexes));
-        indexes.start(id, &shared.data, inbox, other_indexes(shared, id), archive);
+        let own = (inbox, first_state_if_added(shared, id, &mut replica));
+        indexes.start(id, &shared.data, own, other_indexes(shared, id), archive);
         skep_consumers::rows::start(&shared.config, id, exporters, indexes)?;
     }
     let ended = Box::new(note_end(shared, id));
     ReplicaThread::spawn(format!("partition-{id}"), replica, receiver, ended).map_err(
         PartitionError::system(format!("start the thread of partition {id}")),
     )
+}
+
+/// Freezes a partition that a restore has added before it runs: its index may start later.
+fn first_state_if_added(
+    shared: &Shared,
+    id: PartitionId,
+    replica: &mut BoxedReplica,
+) -> Option<FrozenContent> {
+    let spread = shared.data.restored()?.message_partitions?;
+    let is_new = id.0 > spread && replica.inspect().log_id == LocalPosition::RESTORED;
+    // After an error, the index asks for the state itself.
+    is_new.then(|| replica.freeze_content().ok())?
 }
 
 fn connect_to_node(

@@ -32,7 +32,7 @@ use skep_exporter::Feed;
 use skep_index::export::Hold;
 use skep_index::given::{ArchivedIndex, OtherIndexes, remove};
 use skep_index::{Index, Settings, Sizes, Usage};
-use skep_partition::Inbox;
+use skep_partition::{FrozenContent, Inbox};
 use skep_protocol::{PartitionId, Position};
 use skep_query::{Answer, Changes, Question, Reached};
 use skep_raft::{Subscribers, Subscription};
@@ -223,12 +223,12 @@ impl Indexes {
     }
 
     /// Starts the index of a partition. One that cannot start is missing, and the partition goes
-    /// on.
+    /// on. `added` is the first state of a partition that a restore has added.
     pub fn start(
         &self,
         partition: PartitionId,
         data: &DataDir,
-        inbox: Inbox,
+        (inbox, added): (Inbox, Option<FrozenContent>),
         others: Arc<dyn OtherIndexes>,
         archive: Option<Box<dyn ArchivedIndex>>,
     ) {
@@ -249,8 +249,7 @@ impl Indexes {
             given: given_index(data.path(), partition.0),
             pins: Arc::clone(&one.pins),
             is_backed_up: self.config.backup,
-            is_added: (data.restored().and_then(|marker| marker.message_partitions))
-                .is_some_and(|spread| partition.0 > spread),
+            added: Mutex::new(added),
             others: Arc::clone(&others),
             archive,
             is_of_others: AtomicBool::new(false),

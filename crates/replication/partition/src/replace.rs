@@ -39,7 +39,7 @@ impl HeldBack {
 
 impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Freezes the state as of the last applied entry.
-    pub(crate) fn freeze_content(&mut self) -> Result<FrozenContent, StateError> {
+    pub fn freeze_content(&mut self) -> Result<FrozenContent, StateError> {
         if self.held_back.is_on() {
             return Err(StateError::Io {
                 action: "freeze the partition's content".to_owned(),

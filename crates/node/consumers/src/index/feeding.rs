@@ -74,8 +74,8 @@ pub struct Feeding {
     pub pins: Arc<Pins>,
     /// Whether backups have the index.
     pub is_backed_up: bool,
-    /// Whether the restored cluster has the partition beyond those that store messages.
-    pub is_added: bool,
+    /// Its first state, if a restore has added it. No replica has a history before that.
+    pub added: Mutex<Option<FrozenContent>>,
     /// The partition's other replicas.
     pub others: Arc<dyn OtherIndexes>,
     /// Its backups, with the log archive.
@@ -183,6 +183,7 @@ impl Feeding {
     /// Feeds the index until the feed is stopped or something fails.
     fn feed(&self, anew: bool) -> Result<(), Fault> {
         self.shown.set_replacement(false);
+        let added = self.added.lock().take();
         let stored = match anew {
             true => None,
             false => {
@@ -191,15 +192,18 @@ impl Feeding {
             }
         };
         if let Some(progress) = stored {
+            drop(added);
             return self.feed_from(progress, None);
         }
         self.shown.set(None);
-        let (begin, state) = freeze(&self.inbox, &self.backlog)?;
+        let is_added = added.is_some();
+        let (begin, state) = match added {
+            Some(first) => with_progress(first)?,
+            None => freeze(&self.inbox, &self.backlog)?,
+        };
         self.pins.release_all();
-        // No replica has a history of a partition that a restore has just added. Waiting for one would
-        // hold up the first backup.
         let is_restored = begin.next == next_after(LocalPosition::RESTORED);
-        let has_past = begin.position > Position(0) && !(self.is_added && is_restored);
+        let has_past = begin.position > Position(0) && !is_added;
         let had_index = self.had_index()?;
         let has_history = has_past && (had_index || has_content(&state)?);
         let loss = Loss {
@@ -350,7 +354,10 @@ fn freeze(inbox: &Inbox, backlog: &Backlog) -> Result<(Progress, View), Fault> {
             told => break told?,
         }
     };
-    let FrozenContent { log_id, view } = frozen?;
+    with_progress(frozen?)
+}
+
+fn with_progress(FrozenContent { log_id, view }: FrozenContent) -> Result<(Progress, View), Fault> {
     let applied = Bookkeeping::read(&view)?;
     let begin = Progress {
         next: next_after(log_id),

@@ -69,7 +69,7 @@ impl Replica {
         let mut subscribers = Subscribers::new(Box::new(inbox.clone()), Index(0));
         indexes.subscribe(PARTITION, data, &mut subscribers);
         subscribers.attach(&mut log.raft);
-        indexes.start(PARTITION, data, inbox, Arc::new(other), None);
+        indexes.start(PARTITION, data, (inbox, None), Arc::new(other), None);
         let store = PartitionStore::open(&data.partition(PARTITION.0), &StoreOptions::default());
         let store = Arc::new(store.unwrap());
         let empty = Overlay::new(store.clone());
