@@ -1,6 +1,7 @@
 //! Restores a data directory: a backup, or a moment after it.
 
 pub(crate) mod added;
+pub(crate) mod earlier_index;
 mod exporters;
 mod facts;
 pub(crate) mod grown;

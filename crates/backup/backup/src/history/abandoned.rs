@@ -58,18 +58,24 @@ impl Recorded {
 impl Ancestry {
     /// The earlier logs of the same cluster, the newest first.
     pub fn predecessors(&self) -> Vec<&Timeline> {
-        self.earlier(|own, root| root == own)
+        self.earlier(|own, _, root| root == own)
     }
 
-    /// The logs of the clusters that have started empty, and have stood in for this one until it was
-    /// restored.
+    /// The logs of other clusters that have run in place of this one, where either has started empty.
     pub fn substitutes(&self) -> Vec<&Timeline> {
-        self.earlier(|own, root| root.cause == Cause::EmptyStart && root.number > own.number)
+        self.earlier(|own, other, root| {
+            let later = if root.number > own.number { root } else { own };
+            root != own && other.number > own.number && later.cause == Cause::EmptyStart
+        })
     }
 
-    /// The earlier logs whose first ancestor is related to that of this one. The side of a fork that
-    /// nobody has chosen may be a test copy, whose deletions must not reach production.
-    fn earlier(&self, is_related: impl Fn(&Timeline, &Timeline) -> bool) -> Vec<&Timeline> {
+    /// The earlier logs that `is_related` accepts, given the root of this one, their last timeline and
+    /// its root. The side of a fork that nobody has chosen may be a test copy, whose deletions must
+    /// not reach production.
+    fn earlier(
+        &self,
+        is_related: impl Fn(&Timeline, &Timeline, &Timeline) -> bool,
+    ) -> Vec<&Timeline> {
         let history = &self.history;
         let Some(own) = history.last_of(&self.log) else {
             return Vec::new();
@@ -84,7 +90,7 @@ impl Ancestry {
             one.number < own.number
                 && history.last_of(&one.log) == Some(one)
                 && (one.mark.is_none() || is_lost(one))
-                && is_related(root(own), root(one))
+                && is_related(root(own), one, root(one))
         });
         earlier.collect()
     }
@@ -96,6 +102,31 @@ impl Ancestry {
         let later = later.filter(|first| first.number > other.number);
         let counts = later.filter_map(|first| Some(first.origin.as_ref()?.partition_count));
         counts.filter(|count| *count > 0).min()
+    }
+
+    /// The backups up to a position that this log descends from, the newest first.
+    pub async fn backups_until(
+        &self,
+        recorded: &Recorded,
+        until: Position,
+    ) -> Result<Vec<(Position, BackupId)>, RestoreError> {
+        let mut found = Vec::new();
+        for first in self.chain(&self.log) {
+            let shared = self.agreement(&first.log).await?.min(Some(until));
+            let backups = recorded.backups_of(&first.log, self.partition);
+            found.extend(backups.filter(|(position, _)| Some(*position) <= shared));
+        }
+        found.sort_by(|one, other| other.cmp(one));
+        Ok(found)
+    }
+
+    /// The partition's manifest in a backup; `None` if it is absent or unreadable.
+    pub async fn manifest(&self, id: BackupId) -> Result<Option<PartitionManifest>, RestoreError> {
+        let retry = &RetryPolicy::default();
+        match PartitionManifest::read(&*self.store, id, self.partition, retry).await {
+            Err(error) if error.is_of_one_document() => Ok(None),
+            read => Ok(read?.map(|(manifest, _)| manifest)),
+        }
     }
 
     fn seen_from(&self, log: &str) -> Ancestry {
@@ -146,15 +177,6 @@ impl Abandoned {
         let mut later = Vec::from_iter(all.filter(|(position, _)| *position > self.after));
         later.sort_by(|one, other| other.cmp(one));
         later
-    }
-
-    /// The manifest of one of them; `None` if it is absent or unreadable.
-    pub async fn manifest(&self, id: BackupId) -> Result<Option<PartitionManifest>, RestoreError> {
-        let (store, retry) = (&*self.archive.store, &RetryPolicy::default());
-        match PartitionManifest::read(store, id, self.archive.partition, retry).await {
-            Err(error) if error.is_of_one_document() => Ok(None),
-            read => Ok(read?.map(|(manifest, _)| manifest)),
-        }
     }
 
     /// Visits the archived batches after a position, also those behind a gap.

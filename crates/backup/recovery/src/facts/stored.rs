@@ -58,7 +58,7 @@ pub async fn read(
     let (partition, timeline) = (abandoned.archive.partition.0, abandoned.timeline);
     let (mut after, backups) = (abandoned.after, abandoned.backups(recorded));
     for &(position, backup) in &backups {
-        if let Some(manifest) = abandoned.manifest(backup).await? {
+        if let Some(manifest) = abandoned.archive.manifest(backup).await? {
             match of_backup(&abandoned.archive.store, manifest, facts).await {
                 // That may be the reason for restoring an older one.
                 Err(RestoreError::ChunkDamaged { .. }) => {}

@@ -6,6 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use bytes::Bytes;
 use skep_backup::{PartitionManifest, RestoreError, RestoreOptions, StoredIndex, restore_index};
 use skep_blob::BlobRef;
 use skep_data_dir::given_index;
@@ -16,9 +17,10 @@ use skep_partition::{LocalPosition, next_after};
 use skep_protocol::{Epoch, PartitionId, Position, Sequence};
 use tokio::runtime::Handle;
 
-use crate::restore::journal::{Bundles, Journal};
+use crate::restore::earlier_index;
+use crate::restore::journal::Journal;
 
-const WITHOUT_HISTORY: &str = "Repeat the restore when the store is available or repaired ('skep backup verify --repair'), or restore another backup. To do without this history, set zeebe.broker.index.discardMissingHistory=true";
+const WITHOUT_HISTORY: &str = "Repeat the restore when the store is available or repaired ('skep backup verify --repair'), or restore another backup. To do without this history and its audit log, set zeebe.broker.index.discardMissingHistory=true";
 
 /// An index that is being restored.
 pub struct GivenIndex<'a> {
@@ -74,6 +76,15 @@ impl GivenIndex<'_> {
                 .fill_from(from, stored, &directory, store, options)
                 .await;
         }
+        if let Err(RestoreError::ChunkDamaged { path, kind, .. }) = &restored {
+            let place = (directory.as_path(), self.hidden_variables);
+            if Box::pin(earlier_index::rebuild(store, self.manifest, place, options)).await? {
+                note = Some(format!(
+                    "partition {partition}: {path} is {kind}. The history is complete, since it was rebuilt from earlier backups and the log archive. Delete backup {backup} after the next one"
+                ));
+                restored = Ok(());
+            }
+        }
         let discards_missing = self.discards_missing;
         let completed = match restored {
             Ok(()) => self.complete(directory.clone()).await,
@@ -98,7 +109,7 @@ impl GivenIndex<'_> {
         };
         given::remove(&directory).map_err(|error| failed(partition, &error))?;
         Ok(Some(format!(
-            "partition {partition}: the index in the backup cannot be restored ({reason}). The state is complete, but searches will not find this partition's instances, elements, jobs, user tasks, incidents and decisions that had ended before the restore point. To get this history back, run 'skep backup verify {backup} --repair' and restore again, or restore another backup"
+            "partition {partition}: the index in the backup cannot be restored ({reason}). The state is complete, but searches will not find this partition's instances, elements, jobs, user tasks, incidents and decisions that had ended before the restore point, nor its audit entries. To get this history back, run 'skep backup verify {backup} --repair' and restore again, or restore another backup"
         )))
     }
 
@@ -153,7 +164,10 @@ impl GivenIndex<'_> {
     }
 }
 
-fn failed(partition: skep_backup::PartitionId, error: &dyn std::fmt::Display) -> RestoreError {
+pub(super) fn failed(
+    partition: skep_backup::PartitionId,
+    error: &dyn std::fmt::Display,
+) -> RestoreError {
     RestoreError::Sink {
         partition,
         detail: error.to_string(),
@@ -161,12 +175,12 @@ fn failed(partition: skep_backup::PartitionId, error: &dyn std::fmt::Display) ->
 }
 
 /// Adds the records of these batches to an index that was pinned, or to a new one.
-fn feed(
+pub(super) fn feed(
     directory: &Path,
     is_new: bool,
     hidden_variables: Vec<String>,
     partition: skep_backup::PartitionId,
-    bundles: Bundles,
+    bundles: impl IntoIterator<Item = Vec<Bytes>>,
 ) -> Result<(), String> {
     let text = |error: &dyn std::fmt::Display| error.to_string();
     let mark = (!is_new).then(|| pinned_mark(directory)).transpose();

@@ -35,6 +35,8 @@ use skep_system::clock::now_ms;
 use skep_system::durable::sync_directory;
 use tracing::warn;
 
+use crate::restore::earlier_index;
+
 /// The number of the folder in which a primary keeps the index.
 const PRIMARY: u64 = 0;
 
@@ -129,7 +131,14 @@ impl IndexFolders {
         let path = self.path(partition.0, folder);
         let mut options = options.clone();
         options.local.index = old.map(|old| self.path(old.partition, old.folder));
-        let failed = match restore_index(store, partition, stored, &path, &options).await {
+        let mut restored = restore_index(store, partition, stored, &path, &options).await;
+        let place = (path.as_path(), &self.settings.hidden_variables[..]);
+        if matches!(restored, Err(RestoreError::ChunkDamaged { .. }))
+            && Box::pin(earlier_index::rebuild(store, manifest, place, &options)).await?
+        {
+            restored = Ok(());
+        }
+        let failed = match restored {
             Ok(()) => {
                 let folders = self.clone();
                 let open = move || folders.open_restored(partition.0, folder, position);

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::backed_up_index::{complete, post};
 use crate::common::cluster::{Cluster, await_ready};
 use crate::common::restorable::backup_files;
-use crate::common::{Place, Running, repository, request};
+use crate::common::{Place, Running, repository, request, text_of};
 use crate::documents::upload;
 use crate::identity_recovery::{User, secure};
 use crate::restore_preview::await_archive;
@@ -261,6 +261,16 @@ fn facts_survive_an_empty_start_in_between() {
     await_entries(&place, &before);
     await_one(&place, &["--instance", &substitute]);
     await_one(&place, &["--action", "ACCEPT_EMPTY_START"]);
+
+    // Keys may change, since both clusters began with the same ones.
+    for _ in 0..2 {
+        let started = start(port_of(&place));
+        place.skep(&["restore", "undo", "--yes"]);
+        await_ready(&place);
+        for instance in [&started, &substitute, &customers.kept] {
+            await_one(&place, &["--instance", instance]);
+        }
+    }
 }
 
 #[test]
@@ -307,6 +317,19 @@ fn audit_entries_survive_the_loss_of_their_partition() {
     assert_found();
     place.insist(&["cluster", "scale", "--partitions", "2", "--yes"]);
     assert_found();
+}
+
+#[test]
+fn a_partition_that_a_restore_adds_lacks_no_history() {
+    let (place, broker, _) = single(1);
+    place.insist(&["cluster", "scale", "--partitions", "3", "--yes"]);
+    assert_eq!(broker.stop(), Some(0));
+    place.lose_data();
+    place.skep(&["restore", "offline", "--backupId=1"]);
+    let _broker = place.start();
+    place.take_backup(2);
+    let status = text_of(&place.run(&["status"]));
+    assert!(!status.contains("HISTORY_"), "{status}");
 }
 
 #[test]

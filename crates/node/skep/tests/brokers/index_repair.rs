@@ -11,6 +11,7 @@ use crate::common::cluster::{Cluster, await_ready, begin};
 use crate::common::restorable::{backup_files, files_below};
 use crate::common::{Place, request};
 use crate::history_segments::{deploy, orders};
+use crate::restore_preview::await_archive;
 use crate::search::damage;
 use crate::sinks::servers::eventually;
 
@@ -48,6 +49,36 @@ fn damaged_index_is_rebuilt_from_a_backup_and_the_log_archive() {
             .1
             .contains("indexOmitted")
     );
+}
+
+#[test]
+fn a_restore_rebuilds_the_damaged_index_of_its_backup() {
+    let mut place = Place::new(1);
+    place.use_backup_defaults();
+    let port = place.serve_rest();
+    let broker = place.start();
+    await_archive(&place);
+    deploy(&place);
+    start(port, 6);
+    complete(port, 2);
+    place.take_backup(1);
+    let intact = backup_files(&place, "chunks");
+    complete(port, 2);
+    place.take_backup(2);
+    complete(port, 1);
+    let expected = everything(port);
+    assert_eq!(broker.stop(), Some(0));
+    for chunk in backup_files(&place, "chunks") {
+        if chunk.extension().is_some() && !intact.contains(&chunk) {
+            std::fs::write(chunk, "damaged").unwrap();
+        }
+    }
+
+    place.lose_data();
+    let told = place.skep(&["restore", "offline"]);
+    assert!(told.contains("rebuilt from earlier backups"), "{told}");
+    let _broker = place.start();
+    assert_eq!(everything(port), expected);
 }
 
 #[test]

@@ -11,6 +11,9 @@ use crate::fold::{Fold, Result};
 /// at feature level 5, or a rollback of volumes. It is less than the distance between key floors.
 const COLLISION_STEP: i64 = 1 << 34;
 
+/// Moves by that step after which an entry is still recognized.
+const MOVES_MAX: i64 = 3;
+
 /// Adds an entry, unless it is there.
 pub(super) fn add(fold: &mut Fold, entry: &AuditEntry) -> Result<()> {
     let fields: Map<String, Value> = serde_json::from_str(&entry.fields).unwrap_or_default();
@@ -48,6 +51,13 @@ pub(super) fn add(fold: &mut Fold, entry: &AuditEntry) -> Result<()> {
 
 /// The key for an entry of another timeline; `None` if it has been added before.
 fn free_key(fold: &mut Fold, mut key: i64, time: Option<i64>) -> Result<Option<i64>> {
+    // It may return from a timeline that had to move it.
+    for earlier in (1..=MOVES_MAX).map(|moves| key - moves * COLLISION_STEP) {
+        let known = (fold.rows).peek_number(Entity::AuditLog, earlier, Column::Timestamp.into())?;
+        if known.is_some() && known == time {
+            return Ok(None);
+        }
+    }
     loop {
         match (fold.rows).peek_number(Entity::AuditLog, key, Column::Timestamp.into())? {
             None => return Ok(Some(key)),

@@ -9,8 +9,9 @@ use super::{
     switch_to,
 };
 use crate::common::orders::{deploy, fill};
-use crate::common::restorable::files_below;
+use crate::common::restorable::{Aside, backup_files, files_below};
 use crate::common::{PAUSE, Place, TIMEOUT, request};
+use crate::restore_preview::await_archive;
 
 fn search(place: &Place, entity: &str, query: &str) -> Value {
     let port = place.variable("SERVER_PORT").parse().unwrap();
@@ -141,11 +142,13 @@ fn damaged_index_is_repaired_or_given_up_only_on_request() {
     let mut old = a.start();
     deploy(first);
     end_two(first);
+    await_archive(first);
+    let early_segments = backup_files(first, "journal");
     first.insist(&["backup", "take", "--wait"]);
     assert_eq!(old.remove(0).stop(), Some(0));
+    let early_segments = Aside::take(early_segments);
     let mut chunks = files_below(&first.directory.path().join("backups/chunks"));
     chunks.retain(|path| path.extension().is_some());
-    let intact = Vec::from_iter(chunks.iter().map(|path| std::fs::read(path).unwrap()));
     for path in &chunks {
         std::fs::write(path, "?").unwrap();
     }
@@ -168,9 +171,8 @@ fn damaged_index_is_repaired_or_given_up_only_on_request() {
     let second = &b.places[0];
     let _new = launch(second);
     await_problem(second, "--repair");
-    for (path, bytes) in chunks.iter().zip(intact) {
-        std::fs::write(path, bytes).unwrap();
-    }
+    // The log archive can replace the index.
+    early_segments.put_back();
     await_instances(second, "TERMINATED", 2);
     second.skep(&[&promote[..], &["--yes"]].concat());
     await_active(&b);
