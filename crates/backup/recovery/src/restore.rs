@@ -39,6 +39,7 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 pub use self::facts::Erased;
+use self::facts::Later;
 pub use self::layout::{LayoutSource, describe as describe_layout};
 use crate::branches::shared_until_ms;
 use crate::identity::stored::Newest;
@@ -187,6 +188,15 @@ impl Found {
         }
     }
 
+    async fn carry_exporters(&self, config: &BrokerConfig, store: &BlobRef, staging: &Path) {
+        if let Some(log) = &self.timeline {
+            // An added partition has no past, even if the timeline later had one with its id.
+            let partitions = self.backup.partitions.iter().map(|it| &it.identity);
+            let partitions = partitions.filter(|one| one.partition.0 <= self.counted);
+            exporters::carry(config, &**store, log, partitions.collect(), staging).await;
+        }
+    }
+
     fn added(&self) -> u32 {
         self.partition_count - self.counted
     }
@@ -247,12 +257,20 @@ pub async fn restore(
     let mut found = find(config, store, request).await?;
     found.notes.extend(found.without_index(config));
     found.notes.extend(found.identity.note());
+    found.notes.extend(facts::level_note(config));
     let restored = |outcome| found.restored(config, outcome);
     if !is_to_be_filled(directory, found.point, nonce)? {
         return Ok(restored(already(directory)));
     }
+    let marker = marker(&found, nonce);
     if request.dry_run {
-        return Ok(restored(would_do(directory, &found)?));
+        let mut restored = restored(would_do(directory, &found)?);
+        // Otherwise running brokers have the facts.
+        if request.keeps_identity {
+            let later = Box::pin(Later::read(store, &marker, request)).await?;
+            restored.notes.extend(later.and_then(|it| it.note()));
+        }
+        return Ok(restored);
     }
     let Some(target) = RestoreTarget::begin(directory, found.point, nonce)? else {
         return Ok(restored(Outcome::Already { has_run: false }));
@@ -273,27 +291,17 @@ pub async fn restore(
         options,
     };
     let filled = async {
-        let missing = filling.fill(config, request.defers_history).await?;
-        let marker = marker(&found, nonce);
+        let mut missing = filling.fill(config, request.defers_history).await?;
         found.identity.save(target.staging(), &marker)?;
-        let choice = (request.erased, request.patience);
-        Box::pin(facts::keep(store, (&marker, target.staging()), choice)).await?;
-        Ok((missing, marker))
+        if let Some(later) = Box::pin(Later::read(store, &marker, request)).await? {
+            missing.extend(later.note());
+            later.save(&marker, target.staging(), request.erased)?;
+        }
+        Ok(missing)
     };
     match filled.await {
-        Ok((missing, marker)) => {
-            if let Some(log) = &found.timeline {
-                // An added partition has no past, even if the timeline later had one with its id.
-                let partitions = found
-                    .backup
-                    .partitions
-                    .iter()
-                    .map(|manifest| &manifest.identity);
-                let partitions = partitions
-                    .filter(|one| one.partition.0 <= found.counted)
-                    .collect();
-                exporters::carry(config, &**store, log, partitions, target.staging()).await;
-            }
+        Ok(missing) => {
+            found.carry_exporters(config, store, target.staging()).await;
             target.commit(&marker)?;
             let mut restored = restored(Outcome::Done);
             restored.notes.extend(missing);

@@ -35,6 +35,20 @@ impl Recorded {
         bases.any(|base| base.log.as_deref() == Some(log))
     }
 
+    /// A damaged backup that follows the newest usable one of a log. Where its manifest does not name
+    /// the log, that of the backup before it counts.
+    pub fn damaged_at_end_of(&self, log: &str) -> Option<BackupId> {
+        let (mut current, mut found) = (None, None);
+        for status in &self.backups {
+            let base = self.bases.get(status.backup_id);
+            current = base.and_then(|it| it.log.as_deref()).or(current);
+            if current == Some(log) && (base.is_some() || status.was_completed) {
+                found = base.is_none_or(|it| it.damaged).then_some(status.backup_id);
+            }
+        }
+        found
+    }
+
     /// The completed backups of a partition in a log, with their positions.
     pub fn backups_of(
         &self,
@@ -177,6 +191,21 @@ impl Abandoned {
         let mut later = Vec::from_iter(all.filter(|(position, _)| *position > self.after));
         later.sort_by(|one, other| other.cmp(one));
         later
+    }
+
+    /// Whether the newest backup of the abandoned part is known to be damaged.
+    pub fn ends_with_damaged_backup(&self, recorded: &Recorded) -> bool {
+        let damaged = recorded.damaged_at_end_of(&self.archive.log);
+        let status = recorded
+            .backups
+            .iter()
+            .find(|it| Some(it.backup_id) == damaged);
+        status.is_some_and(|status| {
+            let mut parts = status.details.iter();
+            let own = parts.find(|it| it.partition == self.archive.partition);
+            let position = own.and_then(|it| it.checkpoint_position);
+            position.is_none_or(|position| position.cast_signed() > self.after.0)
+        })
     }
 
     /// Visits the archived batches after a position, also those behind a gap.

@@ -146,6 +146,7 @@ fn unreadable(
     BackupStatus {
         state: BackupState::Failed,
         failure_reason: Some(e.to_string()),
+        was_completed: objects.contains(&BackupObject::Cluster),
         ..BackupStatus::aggregate(backup, details.collect())
     }
 }

@@ -12,13 +12,14 @@ use tracing::warn;
 use super::FactSets;
 use crate::restore::journal::PARTITIONS_AT_ONCE;
 
-/// The facts that a new log lacks at its branch point. `history` has its timeline.
+/// The facts that a new log lacks at its branch point, and whether the store has lost some. `history`
+/// has its timeline.
 pub(crate) async fn missing(
     store: &BlobRef,
     recorded: &Recorded,
     (history, log): (&History, &str),
     partitions: Vec<u32>,
-) -> Result<FactSets, RestoreError> {
+) -> Result<(FactSets, bool), RestoreError> {
     let reads = partitions.into_iter().map(|partition| {
         let own = Ancestry {
             store: store.clone(),
@@ -26,27 +27,33 @@ pub(crate) async fn missing(
             log: log.to_owned(),
             partition: skep_backup::PartitionId(partition),
         };
-        async move { Ok((partition, of_predecessors(own, recorded).await?)) }
+        async move { Ok::<_, RestoreError>((partition, of_predecessors(own, recorded).await?)) }
     });
     let reads = Vec::from_iter(reads);
-    (stream::iter(reads)
-        .buffered(PARTITIONS_AT_ONCE)
-        .try_collect())
-    .await
+    let reads = stream::iter(reads).buffered(PARTITIONS_AT_ONCE);
+    let read: Vec<(u32, (FactSet, bool))> = reads.try_collect().await?;
+    let has_gap = read.iter().any(|(_, (_, has_gap))| *has_gap);
+    let facts = read
+        .into_iter()
+        .map(|(partition, (facts, _))| (partition, facts));
+    Ok((facts.collect(), has_gap))
 }
 
-async fn of_predecessors(own: Ancestry, recorded: &Recorded) -> Result<FactSet, RestoreError> {
-    let mut facts = FactSet::new(PartitionId(own.partition.0));
+async fn of_predecessors(
+    own: Ancestry,
+    recorded: &Recorded,
+) -> Result<(FactSet, bool), RestoreError> {
+    let (mut facts, mut has_gap) = (FactSet::new(PartitionId(own.partition.0)), false);
     for other in own.predecessors() {
         if let Some(abandoned) = own.abandoned(other).await? {
-            read(abandoned, recorded, &mut facts).await?;
+            has_gap |= read(abandoned, recorded, &mut facts).await?.gap.is_some();
         }
         // It had merged the facts of its own predecessors before it took a backup.
         if (recorded.backups_of(&other.log, own.partition).next()).is_some() {
             break;
         }
     }
-    Ok(facts)
+    Ok((facts, has_gap))
 }
 
 /// Adds the facts of abandoned work, and returns how far the store has that.
@@ -70,8 +77,13 @@ pub async fn read(
         }
         warn!(partition, timeline, %backup, "the erasures and versions in a backup cannot be read; trying earlier backups and the log archive");
     }
+    let has_damaged = abandoned.ends_with_damaged_backup(recorded);
     let visit = |entry: &Bytes| of_batch(entry, facts);
     let mut extent = abandoned.read(after, visit).await?;
+    // Without the archive, only that backup had the later work.
+    if has_damaged && extent.end == after {
+        extent.gap = Some(after);
+    }
     if let Some(&(newest, _)) = backups.first().filter(|newest| newest.0 > extent.end) {
         extent.gap.get_or_insert(extent.end);
         extent.end = newest;

@@ -57,6 +57,14 @@ async fn at_end(
     let Some(end) = planner.rebase(&goal, &RecentSegments::default()).await? else {
         return Ok(None);
     };
+    let damaged = planner.recorded().damaged_at_end_of(&timeline.log);
+    let is_later = |backup: &_| *backup != end.moment.base.cluster.backup_id;
+    if let Some(backup) = damaged
+        .filter(is_later)
+        .filter(|_| end.moment.cut.is_none())
+    {
+        return Err(RestoreError::KnownDamaged { backup });
+    }
     // Partition 1 may have archived changes after the last restore point.
     let read_tail = async |tables: &mut Tables| match Tail::at(&end.cursor, first) {
         Some(mut tail) => tail.read(&**store, &mut |batch| tables.apply(batch)).await,

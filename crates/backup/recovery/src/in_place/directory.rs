@@ -68,11 +68,11 @@ impl DataDirectory {
         Ok(space.free.saturating_sub(reserved))
     }
 
-    async fn dry_run(&self, selection: Selection) -> Reply<Check> {
+    async fn dry_run(&self, selection: Selection, stored_identity: bool) -> Reply<Check> {
         // What an interrupted restore has left is no reason against the next one.
         let directory = self.places.next().join("check");
         let read = Arc::default();
-        let point = (selection, "check", false);
+        let point = (selection, "check", stored_identity);
         let found = fill(&self.config, point, (&directory, true), read, Cancel::new()).await?;
         let Outcome::WouldDo {
             partitions,
@@ -131,8 +131,8 @@ impl Disk for DataDirectory {
         }))
     }
 
-    fn check(&self, selection: Selection) -> BoxFuture<'_, Reply<Check>> {
-        Box::pin(self.dry_run(selection))
+    fn check(&self, selection: Selection, stored_identity: bool) -> BoxFuture<'_, Reply<Check>> {
+        Box::pin(self.dry_run(selection, stored_identity))
     }
 
     fn prepare(

@@ -93,8 +93,9 @@ pub trait Disk: Send + Sync {
     /// Writes the switch record, or removes it.
     fn record(&self, switch: Option<Switch>) -> BoxFuture<'_, Reply<()>>;
 
-    /// Resolves a selection, and checks that it could be restored.
-    fn check(&self, selection: Selection) -> BoxFuture<'_, Reply<Check>>;
+    /// Resolves a selection, and checks that it could be restored. With `stored_identity`, that
+    /// includes the newest identity and facts in the store.
+    fn check(&self, selection: Selection, stored_identity: bool) -> BoxFuture<'_, Reply<Check>>;
 
     /// Restores beside the data. The same selection and id give the same incarnation everywhere.
     /// The flag says whether to keep the newest identity in the store.

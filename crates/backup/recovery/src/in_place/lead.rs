@@ -60,7 +60,8 @@ impl InPlace {
         let (back_to, mut notes) = match target {
             RestoreTarget::Stored(selection) => {
                 // Pins restore point and timeline: the store changes while the others read it.
-                let own = self.host.disk.check(selection).await?;
+                let stored_identity = options.is_empty && !options.restore_identity;
+                let own = self.host.disk.check(selection, stored_identity).await?;
                 let selection = own.found;
                 reports = self.reports(&Order::Check { selection }).await?;
                 (BackTo::Stored(selection), own.notes)

@@ -38,7 +38,9 @@ impl InPlace {
         match order {
             Order::Report => {}
             Order::ReportKept => kept = self.host.disk.previous().await?,
-            Order::Check { selection } => check = Some(self.host.disk.check(selection).await?),
+            Order::Check { selection } => {
+                check = Some(self.host.disk.check(selection, false).await?)
+            }
             Order::Prepare {
                 id,
                 selection,

@@ -7,11 +7,13 @@ use skep_backup::history::{Cause, Origin, Recorded, Timeline};
 use skep_backup::journal::shown;
 use skep_backup::{RestoreError, RestorePoint, RetryPolicy};
 use skep_blob::BlobRef;
+use skep_config::BrokerConfig;
 use skep_data_dir::{IdentityFile, RestoreMarker};
-use skep_protocol::CutId;
+use skep_protocol::{CutId, Feature, FeatureLevel};
 use skep_system::clock::now_ms;
 use tokio::time::{Instant, sleep};
 
+use super::RestoreRequest;
 use crate::facts::{FactSets, Restoration, stored};
 use crate::in_place::hex;
 
@@ -20,6 +22,9 @@ const RETRY_PAUSE: Duration = Duration::from_secs(2);
 
 /// Stands for the key of the new log.
 const UNRECORDED: &str = "unrecorded";
+
+const DAMAGED: &str = "A later backup or a part of the log archive is damaged. Deletions, version numbers and audit entries that only it had are lost: erase again what has returned";
+const HELD: &str = "The cluster is held at feature level 5, at which erased data returns, and version numbers and the audit log go back to the restore point";
 
 /// What becomes of data that was erased after the restore point.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,41 +37,69 @@ pub enum Erased {
     Ignored,
 }
 
-/// Saves the facts from after the restore point in the staging directory.
-pub(super) async fn keep(
-    store: &BlobRef,
-    (marker, staging): (&RestoreMarker, &Path),
-    (erased, patience): (Erased, Duration),
-) -> Result<(), RestoreError> {
-    if erased == Erased::Ignored {
-        return Ok(());
-    }
-    let deadline = Instant::now() + patience;
-    let facts = loop {
-        match read(store, marker).await {
-            Ok(facts) => break facts,
-            Err(RestoreError::Unreachable(_)) if Instant::now() < deadline => {
-                sleep(RETRY_PAUSE).await;
-            }
-            Err(cause) => {
-                return Err(RestoreError::Omission {
-                    subject: "the erasures and versions after the restore point".to_owned(),
-                    cause: Box::new(cause),
-                    remedy: "Repeat the restore when the store is available",
-                });
+/// The facts from after the restore point.
+pub(super) struct Later {
+    facts: FactSets,
+    has_gap: bool,
+}
+
+impl Later {
+    /// Reads them from the store; `None` if they are ignored.
+    pub async fn read(
+        store: &BlobRef,
+        marker: &RestoreMarker,
+        request: &RestoreRequest,
+    ) -> Result<Option<Later>, RestoreError> {
+        if request.erased == Erased::Ignored {
+            return Ok(None);
+        }
+        let deadline = Instant::now() + request.patience;
+        loop {
+            match read(store, marker).await {
+                Ok((facts, has_gap)) => return Ok(Some(Later { facts, has_gap })),
+                Err(RestoreError::Unreachable(_)) if Instant::now() < deadline => {
+                    sleep(RETRY_PAUSE).await;
+                }
+                Err(cause) => {
+                    return Err(RestoreError::Omission {
+                        subject: "the erasures and versions after the restore point".to_owned(),
+                        cause: Box::new(cause),
+                        remedy: "Repeat the restore when the store is available",
+                    });
+                }
             }
         }
-    };
-    let point = RestorePoint {
-        backup: marker.backup_id,
-        cut: CutId(marker.cut),
-    };
-    let restoration = Restoration {
-        id: hex(marker.incarnation),
-        description: format!("Offline restore to {}", describe(point)),
-        restores_erased: erased == Erased::Returns,
-    };
-    restoration.keep(facts).write(staging)
+    }
+
+    /// What the operator should know about them.
+    pub fn note(&self) -> Option<String> {
+        self.has_gap.then(|| DAMAGED.to_owned())
+    }
+
+    /// Saves them in the staging directory.
+    pub fn save(
+        self,
+        marker: &RestoreMarker,
+        staging: &Path,
+        erased: Erased,
+    ) -> Result<(), RestoreError> {
+        let point = RestorePoint {
+            backup: marker.backup_id,
+            cut: CutId(marker.cut),
+        };
+        let restoration = Restoration {
+            id: hex(marker.incarnation),
+            description: format!("Offline restore to {}", describe(point)),
+            restores_erased: erased == Erased::Returns,
+        };
+        restoration.keep(self.facts).write(staging)
+    }
+}
+
+/// The note for a cluster that is held at a feature level without facts.
+pub(super) fn level_note(config: &BrokerConfig) -> Option<String> {
+    let limit = FeatureLevel(config.cluster.max_feature_level?);
+    (!limit.supports(Feature::Facts)).then(|| HELD.to_owned())
 }
 
 fn describe(point: RestorePoint) -> String {
@@ -76,7 +109,7 @@ fn describe(point: RestorePoint) -> String {
     }
 }
 
-async fn read(store: &BlobRef, marker: &RestoreMarker) -> Result<FactSets, RestoreError> {
+async fn read(store: &BlobRef, marker: &RestoreMarker) -> Result<(FactSets, bool), RestoreError> {
     let recorded = Recorded::read(&**store, now_ms(), &RetryPolicy::default()).await?;
     // The brokers record their timeline only when they run.
     let mut history = recorded.history.clone();

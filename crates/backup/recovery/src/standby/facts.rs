@@ -65,6 +65,8 @@ impl StandbyData {
     async fn missing_facts(&self, timeline: &Timeline) -> Result<FactSets, RestoreError> {
         let recorded = Recorded::read(&*self.store, now_ms(), &RetryPolicy::default()).await?;
         let log = (&recorded.history, timeline.log.as_str());
-        stored::missing(&self.store, &recorded, log, self.partitions()).await
+        // The new primary records a gap in the audit log.
+        let (facts, _) = stored::missing(&self.store, &recorded, log, self.partitions()).await?;
+        Ok(facts)
     }
 }

@@ -410,11 +410,56 @@ fn facts_survive_the_damage_of_the_newest_backup() {
         }
 
         place.lose_data();
-        place.skep(&["restore", "offline", "--backupId=1"]);
+        let told = place.skep(&["restore", "offline", "--backupId=1"]);
+        assert!(told.contains("erase again what has returned"), "{told}");
         let _broker = place.start();
         customers.assert_erased(&place, 3);
         await_entries(&place, &before);
     }
+}
+
+#[test]
+fn a_damaged_manifest_does_not_hide_later_facts_silently() {
+    for manifest in ["2/manifest.json", "2/partition-00001.json"] {
+        let mut place = Place::new(1);
+        secure(&mut place);
+        let broker = place.start();
+        let root = User(&place, "root", "first");
+        root.signs_in();
+        root.does(&[
+            "backup take 1 --wait",
+            "identity tenant create north",
+            "backup take 2 --wait",
+        ]);
+        broker.kill();
+        std::fs::write(&backup_files(&place, manifest)[0], "damaged").unwrap();
+        place.lose_data();
+
+        let restore = ["restore", "offline", "--backupId=1"];
+        let (_, told) = place.fails(&restore);
+        assert!(told.contains("--restore-identity"), "{told}");
+        let told = place.skep(&[&restore[..], &["--restore-identity"]].concat());
+        assert!(told.contains("erase again what has returned"), "{told}");
+    }
+}
+
+#[test]
+fn the_preview_of_an_empty_cluster_names_lost_facts() {
+    let mut place = Place::new(1);
+    place.unset("ZEEBE_BROKER_DATA_BACKUP_ONEMPTYSTART");
+    let broker = place.start();
+    place.take_backup(1);
+    place.take_backup(2);
+    broker.kill();
+    std::fs::write(&backup_files(&place, "2/manifest.json")[0], "damaged").unwrap();
+    place.lose_data();
+    let _broker = launch(&place);
+    eventually(|| {
+        let told = place.insist(&["restore", "cluster", "--backupId=1", "--dry-run"]);
+        told.contains("erase again what has returned")
+            .then_some(())
+            .ok_or(told)
+    });
 }
 
 #[test]

@@ -233,7 +233,7 @@ impl Disk for Process {
         })
     }
 
-    fn check(&self, selection: Selection) -> BoxFuture<'_, Reply<orders::Check>> {
+    fn check(&self, selection: Selection, _: bool) -> BoxFuture<'_, Reply<orders::Check>> {
         let cut = self.on_disk(move |brokers, node, data| match selection.point {
             Point::At(cut) => Ok(Some(cut)),
             _ => data.wanted_cut(brokers.all[node].life),

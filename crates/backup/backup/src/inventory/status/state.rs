@@ -77,6 +77,8 @@ pub struct BackupStatus {
     pub details: Vec<PartitionStatus>,
     /// The last verification and its result.
     pub verified: Option<Verification>,
+    /// Whether it counts as failed only because a manifest was damaged after its completion.
+    pub was_completed: bool,
 }
 
 impl PartitionStatus {
@@ -154,6 +156,7 @@ impl BackupStatus {
             failure_reason,
             details,
             verified: None,
+            was_completed: false,
         }
     }
 }
