@@ -18,8 +18,26 @@ use super::index::{failed, feed};
 /// Earlier backups that are tried. Each costs a download.
 const BACKUPS_TRIED: usize = 3;
 
-/// Makes the index of a backup in a directory. Returns false if the store does not have enough.
+/// Makes the index of a backup in a directory. Returns false if the store does not have enough. An
+/// outage proves nothing, and is an error.
 pub(crate) async fn rebuild(
+    store: &BlobRef,
+    manifest: &PartitionManifest,
+    place: (&Path, &[String]),
+    options: &RestoreOptions,
+) -> Result<bool, RestoreError> {
+    use RestoreError::{Cancelled, Unauthorized, Unreachable};
+    match attempt(store, manifest, place, options).await {
+        Err(error) if !matches!(error, Cancelled | Unauthorized(_) | Unreachable(_)) => {
+            let partition = manifest.identity.partition.0;
+            warn!(partition, %error, "the damaged index in the backup cannot be rebuilt");
+            Ok(false)
+        }
+        rebuilt => rebuilt,
+    }
+}
+
+async fn attempt(
     store: &BlobRef,
     manifest: &PartitionManifest,
     (directory, hidden_variables): (&Path, &[String]),
