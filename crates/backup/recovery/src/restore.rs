@@ -7,6 +7,7 @@ mod facts;
 pub(crate) mod grown;
 mod identity;
 mod index;
+mod index_feed;
 pub(crate) mod journal;
 mod layout;
 pub(crate) mod sink;

@@ -10,10 +10,10 @@ use skep_index::given;
 use skep_protocol::Position;
 use skep_system::clock::now_ms;
 use tokio::runtime::Handle;
+use tokio::task::spawn_blocking;
 use tracing::warn;
 
-use super::blocking;
-use super::index::{failed, feed};
+use super::index_feed::{failed, feed};
 
 /// Earlier backups that are tried. Each costs a download.
 const BACKUPS_TRIED: usize = 3;
@@ -80,7 +80,8 @@ async fn attempt(
             fed.map_err(|error| failed(partition, &error))?;
             batches.reached
         };
-        if blocking(replay).await? == target {
+        let reached = spawn_blocking(replay).await;
+        if reached.map_err(|error| RestoreError::Internal(error.to_string()))?? == target {
             warn!(partition = partition.0, backup = %damaged, "the index in the backup is damaged, and was rebuilt from earlier backups and the log archive");
             return Ok(true);
         }

@@ -4,20 +4,18 @@
 //! **Invariant**: an index is left out only if the operator has allowed that.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-use bytes::Bytes;
 use skep_backup::{PartitionManifest, RestoreError, RestoreOptions, StoredIndex, restore_index};
 use skep_blob::BlobRef;
 use skep_data_dir::given_index;
-use skep_exporter::{Exporter as _, Progress};
-use skep_governor::{Kind, give_way, work};
-use skep_index::{Retention, Settings, defer_segments, given, pinned_mark};
+use skep_exporter::Progress;
+use skep_index::{defer_segments, given};
 use skep_partition::{LocalPosition, next_after};
-use skep_protocol::{Epoch, PartitionId, Position, Sequence};
+use skep_protocol::{Epoch, Position, Sequence};
 use tokio::runtime::Handle;
 
 use crate::restore::earlier_index;
+use crate::restore::index_feed::{failed, feed};
 use crate::restore::journal::Journal;
 
 const WITHOUT_HISTORY: &str = "Repeat the restore when the store is available or repaired ('skep backup verify --repair'), or restore another backup. To do without this history and its audit log, set zeebe.broker.index.discardMissingHistory=true";
@@ -162,57 +160,6 @@ impl GivenIndex<'_> {
         let fed = feeding.await;
         fed.unwrap_or_else(|error| Err(RestoreError::Internal(error.to_string())))
     }
-}
-
-pub(super) fn failed(
-    partition: skep_backup::PartitionId,
-    error: &dyn std::fmt::Display,
-) -> RestoreError {
-    RestoreError::Sink {
-        partition,
-        detail: error.to_string(),
-    }
-}
-
-/// Adds the records of these batches to an index that was pinned, or to a new one.
-pub(super) fn feed(
-    directory: &Path,
-    is_new: bool,
-    hidden_variables: Vec<String>,
-    partition: skep_backup::PartitionId,
-    bundles: impl IntoIterator<Item = Vec<Bytes>>,
-) -> Result<(), String> {
-    let text = |error: &dyn std::fmt::Display| error.to_string();
-    let mark = (!is_new).then(|| pinned_mark(directory)).transpose();
-    let mark = mark.map_err(|error| text(&error))?;
-    // The broker removes what is too old.
-    let retention = Retention {
-        age: Duration::MAX,
-        bytes: u64::MAX,
-        rules: Vec::new(),
-    };
-    let settings = Settings {
-        retention,
-        hidden_variables,
-        ..Settings::default()
-    };
-    let (mut writer, _index) =
-        skep_index::open(directory, settings).map_err(|error| text(&error))?;
-    writer.open(mark).map_err(|error| text(&error))?;
-    for bundle in bundles {
-        let _work = work(Kind::Index);
-        for entry in bundle {
-            let added = writer.add_batch(PartitionId(partition.0), &entry);
-            added.map_err(|error| text(&error))?;
-            if writer.is_full() {
-                let mark = writer.flush().map_err(|error| text(&error))?;
-                writer.acknowledged(mark).map_err(|error| text(&error))?;
-            }
-            give_way();
-        }
-    }
-    let mark = writer.flush().map_err(|error| text(&error))?;
-    writer.acknowledged(mark).map_err(|error| text(&error))
 }
 
 #[cfg(test)]
