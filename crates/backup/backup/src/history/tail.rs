@@ -64,6 +64,29 @@ impl Tail {
         store: &dyn BlobStore,
         apply: &mut Apply<'_>,
     ) -> Result<Option<String>, RestoreError> {
+        self.read_with(store, apply, OnGap::Stop).await
+    }
+
+    /// The same for a log that has ended: since no gap will close, it also passes on the batches
+    /// behind one. Returns the reason for the first gap.
+    pub async fn salvage(
+        mut self,
+        store: &dyn BlobStore,
+        apply: &mut Apply<'_>,
+    ) -> Result<Option<String>, RestoreError> {
+        let gap = self.read(store, apply).await?;
+        if gap.is_some() {
+            self.read_with(store, apply, OnGap::Skip).await?;
+        }
+        Ok(gap)
+    }
+
+    async fn read_with(
+        &mut self,
+        store: &dyn BlobStore,
+        apply: &mut Apply<'_>,
+        on_gap: OnGap,
+    ) -> Result<Option<String>, RestoreError> {
         let (first, retry) = (JournalName::first(&self.log, FIRST), &RetryPolicy::never());
         let journals = match self.mark.map(|mark| mark.segment) {
             None => vec![first],
@@ -80,7 +103,7 @@ impl Tail {
             .map_or(Start::Index(FIRST_OF_RESTORED), Start::Mark);
         let mut obstacle = None;
         for journal in journals {
-            let mut reader = Reader::new(journal, start, End::Open, OnGap::Stop);
+            let mut reader = Reader::new(journal, start, End::Open, on_gap);
             let mut visit = |entry: Bytes, after: &Progress| {
                 apply(&entry).map_err(|error| error.to_string())?;
                 self.mark = Some(after.mark);

@@ -44,7 +44,7 @@ impl Newest {
             return None;
         };
         Some(format!(
-            "changes of users and rights after a gap in the log archive are missing ({gap}). Repeat them before clients connect"
+            "the log archive has a gap ({gap}). Changes of users and rights that only it had are lost: repeat them before clients connect"
         ))
     }
 

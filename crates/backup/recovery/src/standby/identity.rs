@@ -27,12 +27,16 @@ use crate::identity::tables::Tables;
 use crate::standby::data::StandbyData;
 use crate::standby::follow::{Data as _, Follower, Status};
 use crate::standby::limits::{
-    IDENTITY_AGE_MAX, IDENTITY_POLL, IDENTITY_RETRY, IDENTITY_TIMEOUT, STALL_MS,
+    IDENTITY_AGE_MAX, IDENTITY_POLL, IDENTITY_RETRY, IDENTITY_TIMEOUT, SALVAGE_TIMEOUT, STALL_MS,
 };
 use crate::standby::newest_identity::{Followed, Reader};
 
 fn internal(error: impl std::fmt::Display) -> RestoreError {
     RestoreError::Internal(error.to_string())
+}
+
+fn snapshot(tables: &Tables) -> Result<Vec<u8>, StateError> {
+    Ok(identity::load(tables)?.encode())
 }
 
 impl StandbyData {
@@ -170,7 +174,7 @@ impl StandbyData {
             .history
             .first_of(&timeline.log)
             .unwrap_or(&timeline);
-        let mut problem = None;
+        let (mut problem, mut is_at_gap) = (None, false);
         if !(self.copy_identity(reader, first, is_fresh).await? && is_fresh) {
             let is_needed = reader
                 .tail_in(&first.log)
@@ -190,10 +194,10 @@ impl StandbyData {
                     tail: Some(tail),
                     tables,
                 }) if tail.log == first.log => {
-                    problem = tail
-                        .read(&*self.store, &mut |batch| tables.apply(batch))
-                        .await?
-                        .or(problem);
+                    let mut apply = |batch: &[u8]| tables.apply(batch);
+                    let gap = tail.read(&*self.store, &mut apply).await?;
+                    is_at_gap = gap.is_some();
+                    problem = gap.or(problem);
                 }
                 Some(Followed { tail: None, .. }) => {}
                 _ => {
@@ -205,6 +209,7 @@ impl StandbyData {
         self.publish_identity(reader, &timeline).await?;
         let mut served = self.identity.served.lock();
         (served.confirmed, served.problem) = (Some(Instant::now()), problem);
+        served.is_at_gap = is_at_gap;
         Ok(())
     }
 
@@ -312,6 +317,9 @@ impl StandbyData {
     }
 
     pub(super) fn has_other_identity(&self) -> bool {
+        if self.identity.served.lock().is_at_gap {
+            return true;
+        }
         let newest = self
             .newest_tables()
             .and_then(|tables| identity::head(&*tables).ok());
@@ -329,32 +337,45 @@ impl StandbyData {
     }
 
     fn identity_snapshot(&self) -> Result<Option<Vec<u8>>, StateError> {
-        let tables = self.newest_tables();
-        tables
-            .map(|tables| Ok(identity::load(&*tables)?.encode()))
-            .transpose()
+        self.newest_tables().map(|it| snapshot(&it)).transpose()
+    }
+
+    /// The identity with the changes behind a gap in the archive, if there is a gap and the store
+    /// answers. Following stops there, since the gap may close.
+    async fn salvage_identity(&self) -> Option<Tables> {
+        if !self.identity.served.lock().is_at_gap {
+            return None;
+        }
+        let served = identity::head(&*self.newest_tables()?).ok()?;
+        let Followed { tail, mut tables } = self.identity.reader.lock().await.at.clone()?;
+        let mut apply = |batch: &[u8]| tables.apply(batch);
+        tail?.salvage(&*self.store, &mut apply).await.ok()??;
+        let head = identity::head(&tables).ok()?;
+        (!head.is_replacing && head.restore_id == served.restore_id).then_some(tables)
     }
 
     /// Leaves the newest identity to the primary of a timeline that keeps it.
     pub(super) async fn keep_identity(&self, timeline: &Timeline) -> Result<(), RestoreError> {
         let id = timeline.kept_identity.clone();
+        let mut salvaged = None;
         if id.is_some() && timeline.number > 0 {
             // The copy of any member may be the one that is applied.
             self.refresh_identity().await.map_err(internal)?;
+            let salvage = timeout(SALVAGE_TIMEOUT, Box::pin(self.salvage_identity()));
+            salvaged = salvage.await.ok().flatten().map(Arc::new);
         }
-        self.blocking(
-            move |data| match id.zip(data.identity_snapshot().map_err(internal)?) {
-                Some((restore_id, snapshot)) => {
-                    let snapshot = BASE64_STANDARD.encode(snapshot);
-                    KeptIdentity {
-                        restore_id,
-                        snapshot,
-                    }
-                    .write(&data.places.data)
+        let tables = salvaged.or_else(|| self.newest_tables());
+        self.blocking(move |data| match id.zip(tables) {
+            Some((restore_id, tables)) => {
+                let snapshot = snapshot(&tables).map_err(internal)?;
+                KeptIdentity {
+                    restore_id,
+                    snapshot: BASE64_STANDARD.encode(snapshot),
                 }
-                None => KeptIdentity::remove(&data.places.data),
-            },
-        )
+                .write(&data.places.data)
+            }
+            None => KeptIdentity::remove(&data.places.data),
+        })
         .await
     }
 }

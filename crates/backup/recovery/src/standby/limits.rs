@@ -27,6 +27,9 @@ pub(super) const IDENTITY_RETRY: Duration = Duration::from_secs(2);
 /// How long a promotion waits for the newest identity. Its request has to be answered, too.
 pub(super) const IDENTITY_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// How long it then reads the identity behind a gap in the archive.
+pub(super) const SALVAGE_TIMEOUT: Duration = Duration::from_secs(20);
+
 /// An identity that was the newest this long ago is kept if the store is slow or fails.
 pub(super) const IDENTITY_AGE_MAX: Duration = Duration::from_secs(10);
 

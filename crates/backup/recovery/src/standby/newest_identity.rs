@@ -60,6 +60,8 @@ pub(super) struct Served {
     /// When the store last had nothing newer that could be read.
     pub confirmed: Option<Instant>,
     pub problem: Option<String>,
+    /// Whether a gap in the archive hides later changes.
+    pub is_at_gap: bool,
 }
 
 impl Served {

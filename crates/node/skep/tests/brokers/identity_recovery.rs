@@ -12,6 +12,7 @@ use base64::prelude::BASE64_STANDARD;
 use serde_json::{Value, json};
 
 use crate::common::cluster::{Cluster, begin};
+use crate::common::restorable::backup_files;
 use crate::common::{PAUSE, Place, SKEP, TIMEOUT, repository, text_of};
 
 const NOT_FOUND: i32 = 5;
@@ -80,8 +81,11 @@ impl User<'_> {
     }
 
     #[track_caller]
-    fn json(self, line: &str) -> Value {
-        serde_json::from_str(&self.gets(0, &format!("{line} --json"), "")).unwrap()
+    pub fn json(self, line: &str) -> Value {
+        // Notes on standard error may follow.
+        let told = self.gets(0, &format!("{line} --json"), "");
+        let mut values = serde_json::Deserializer::from_str(&told).into_iter();
+        values.next().unwrap().unwrap()
     }
 
     /// The answer of the REST API.
@@ -207,6 +211,33 @@ fn offline_restore_keeps_the_newest_identity_in_the_store() {
     place.skep(&["restore", "offline", "--backupId=1", "--restore-identity"]);
     let _broker = place.start();
     assert!(ann.signs_in().contains("admin"));
+}
+
+#[test]
+fn offline_restore_keeps_a_revocation_behind_a_gap_in_the_archive() {
+    let mut place = Place::new(1);
+    place.use_backup_defaults();
+    secure(&mut place);
+    let broker = place.start();
+    let (root, ann) = (User(&place, "root", "first"), User(&place, "ann", "old"));
+    root.signs_in();
+    root.does(&["identity user create ann < old", "backup take 1 --wait"]);
+    assert_eq!(broker.stop(), Some(0));
+    let damaged = backup_files(&place, "journal");
+    let broker = place.start();
+    root.signs_in();
+    root.does(&["identity user delete ann"]);
+    assert_eq!(broker.stop(), Some(0));
+    for segment in damaged {
+        std::fs::write(segment, "damaged").unwrap();
+    }
+
+    place.lose_data();
+    let told = place.skep(&["restore", "offline", "--backupId=1"]);
+    assert!(told.contains("rights that only it had are lost"), "{told}");
+    let _broker = place.start();
+    root.signs_in();
+    ann.gets(REFUSED, "identity whoami", "");
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use super::{STORE, await_active, await_standby, launch, primary, standby_of, start_standby};
 use crate::common::cluster::Cluster;
+use crate::common::restorable::backup_files;
 use crate::common::{PAUSE, Place, Running, SKEP, TIMEOUT, text_of};
 use crate::search_access::{PASSWORD, with_checks};
 
@@ -118,6 +119,34 @@ fn local_administrator_promotes_with_the_earlier_identity() {
     assert!(text.contains("also return to their state"), "{text}");
     until(place, "ann", WHOAMI, 0);
     assert_eq!(run(place, "bob", WHOAMI).0, Some(REFUSED));
+}
+
+#[test]
+fn revocation_behind_a_gap_in_the_archive_outlasts_a_promotion() {
+    let old = secured(primary(1, 1));
+    let new = secured(standby_of(&old, 1, 1));
+    let (first, second) = (&old.places[0], &new.places[0]);
+    let work = |line: &str| {
+        let broker = launch(first);
+        until(first, "root", line, 0);
+        broker
+    };
+    let broker = work("identity tenant create sales");
+    let standby = start_standby(&new).remove(0);
+    until(second, "ann", WHOAMI, 0);
+    standby.stop();
+    until(first, "root", "identity tenant create lost", 0);
+    assert_eq!(broker.stop(), Some(0));
+    let damaged = backup_files(first, "journal");
+    assert_eq!(work("identity user delete ann").stop(), Some(0));
+    for segment in damaged {
+        std::fs::write(segment, "damaged").unwrap();
+    }
+
+    let _standby = launch(second);
+    until(second, "root", "standby promote --yes", 0);
+    await_active(&new);
+    assert_only_root(second);
 }
 
 #[test]
