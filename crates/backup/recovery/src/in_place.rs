@@ -22,7 +22,7 @@ mod read;
 mod startup;
 
 pub use directory::{DataDirectory, places};
-pub use host::{Clock, Disk, Host, Peers, SystemClock};
+pub use host::{Clock, Disk, FromStore, Host, Peers, SystemClock};
 pub use node::{InPlace, Options};
 pub use part::Participation;
 pub(crate) use part::hex;

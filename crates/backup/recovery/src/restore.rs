@@ -10,6 +10,7 @@ mod index;
 mod index_feed;
 pub(crate) mod journal;
 mod layout;
+mod outage;
 pub(crate) mod sink;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -42,6 +43,7 @@ use tokio::sync::Semaphore;
 pub use self::facts::Erased;
 use self::facts::Later;
 pub use self::layout::{LayoutSource, describe as describe_layout};
+pub use self::outage::OUTAGE_PATIENCE;
 use crate::branches::shared_until_ms;
 use crate::identity::stored::Newest;
 pub use crate::planning::WantedPoint;
@@ -264,21 +266,18 @@ pub async fn restore(
         return Ok(restored(already(directory)));
     }
     let marker = marker(&found, nonce);
+    let mut options = RestoreOptions {
+        cancel,
+        ..RestoreOptions::default()
+    };
     if request.dry_run {
         let mut restored = restored(would_do(directory, &found)?);
-        // Otherwise running brokers have the facts.
-        if request.keeps_identity {
-            let later = Box::pin(Later::read(store, &marker, request)).await?;
-            restored.notes.extend(later.and_then(|it| it.note()));
-        }
+        let later = Later::read(store, &marker, request.erased, &options).await?;
+        restored.notes.extend(later.and_then(|it| it.note()));
         return Ok(restored);
     }
     let Some(target) = RestoreTarget::begin(directory, found.point, nonce)? else {
         return Ok(restored(Outcome::Already { has_run: false }));
-    };
-    let mut options = RestoreOptions {
-        cancel,
-        ..RestoreOptions::default()
     };
     options.retry.patience = request.patience;
     let filling = Filling {
@@ -294,7 +293,7 @@ pub async fn restore(
     let filled = async {
         let mut missing = filling.fill(config, request.defers_history).await?;
         found.identity.save(target.staging(), &marker)?;
-        if let Some(later) = Box::pin(Later::read(store, &marker, request)).await? {
+        if let Some(later) = Later::read(store, &marker, request.erased, &filling.options).await? {
             missing.extend(later.note());
             later.save(&marker, target.staging(), request.erased)?;
         }

@@ -39,11 +39,12 @@ pub trait OtherIndexes: Send + Sync {
 /// The index of a partition in its backups and its log archive.
 pub trait ArchivedIndex: Send + Sync {
     /// Makes the index that continues at `progress`. It blocks; `stops_within` pauses for a time,
-    /// and says whether to give up.
+    /// and says whether to give up. With `must_be_complete`, it uses no backup that lacks history.
     fn rebuild(
         &self,
         progress: Progress,
         to: &Path,
+        must_be_complete: bool,
         stops_within: &dyn Fn(Duration) -> bool,
     ) -> std::result::Result<(), NotGiven>;
 }

@@ -185,7 +185,7 @@ impl Merger {
             let read = |abandoned| self.read(abandoned, (reader, partition_count), recorded);
             let abandoned = match is_related {
                 true => own.abandoned(other).await.map_err(text)?,
-                false => Some(own.whole(other)),
+                false => Some(own.whole(other).await.map_err(text)?),
             };
             if let Some(abandoned) = abandoned {
                 let (facts, rest) = read(abandoned).await?;
@@ -198,7 +198,8 @@ impl Merger {
                 found.push(rest);
             }
             for dropped in (count + 1..).take_while(|_| reader == DEPLOYMENT_PARTITION) {
-                let (_, rest) = read(ancestry_of(dropped).whole(other)).await?;
+                let whole = ancestry_of(dropped).whole(other).await.map_err(text)?;
+                let (_, rest) = read(whole).await?;
                 if rest.work.end <= Position(0) {
                     break;
                 }

@@ -43,7 +43,7 @@ use crate::index::backlog::Backlog;
 use crate::index::erasing::Erasing;
 use crate::index::feeding::{Feeding, Thread};
 use crate::index::pins::Pins;
-use crate::index::restoring::{RESTORING, Restoring};
+use crate::index::restoring::{REBUILT, RESTORING, Restoring};
 use crate::index::searchers::Searchers;
 use crate::log_share::{disk_bytes, held_bytes_max};
 
@@ -230,7 +230,7 @@ impl Indexes {
         data: &DataDir,
         (inbox, added): (Inbox, Option<FrozenContent>),
         others: Arc<dyn OtherIndexes>,
-        archive: Option<Box<dyn ArchivedIndex>>,
+        archive: Option<Arc<dyn ArchivedIndex>>,
     ) {
         let settings = self.divide();
         let mut running = self.running();
@@ -242,16 +242,16 @@ impl Indexes {
             // They may be left from when it was set otherwise.
             one.pins.release_all();
         }
+        let position = data.partition(partition.0).with_extension("indexed");
         let feeding = Feeding {
             partition,
             directory: self.of_partition(partition),
-            position: data.partition(partition.0).with_extension("indexed"),
+            position: position.clone(),
             given: given_index(data.path(), partition.0),
             pins: Arc::clone(&one.pins),
             is_backed_up: self.config.backup,
             added: Mutex::new(added),
             others: Arc::clone(&others),
-            archive,
             is_of_others: AtomicBool::new(false),
             archive_asked: Mutex::default(),
             restoring: Restoring {
@@ -265,6 +265,8 @@ impl Indexes {
                 reserved_bytes: self.broker.data.free_space_bytes,
                 discards_missing: self.config.discards_missing,
                 others,
+                archive,
+                position,
                 given: given_index(data.path(), partition.0),
                 backlog: Arc::clone(&one.backlog),
             },
@@ -312,7 +314,7 @@ impl Indexes {
         remove(&directory.with_extension(pins::PINNED))?;
         remove(&directory.with_extension(pins::OFFERED))?;
         remove(&directory.with_extension(RESTORING))?;
-        remove(&directory.with_extension(replacing::REBUILT))?;
+        remove(&directory.with_extension(REBUILT))?;
         remove(&directory)?;
         self.sizes.set(partition.0, 0);
         self.divide();

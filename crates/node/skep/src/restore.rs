@@ -36,8 +36,6 @@ use crate::interrupt::Interrupts;
 use crate::noun::Noun;
 use crate::{configuration, dev_folder, logging};
 
-/// A store that throttles or restarts is back within this time, and a failed restore starts over.
-const OUTAGE_PATIENCE: Duration = Duration::from_secs(180);
 /// How long a dry run reads the log archive to count the dropped work.
 const PREVIEW_COUNT_LIMIT: Duration = Duration::from_secs(60);
 /// The same for a restore, whose broker waits meanwhile.
@@ -234,7 +232,7 @@ impl Options<'_> {
                 true => Erased::Returns,
                 false => Erased::StaysErased,
             },
-            patience: OUTAGE_PATIENCE,
+            patience: skep_recovery::restore::OUTAGE_PATIENCE,
             timeline: self.timeline,
             point: choice.wanted(),
             nonce: self.nonce.to_owned(),

@@ -6,7 +6,7 @@ use skep_protocol::Position;
 use super::{Ancestry, Cause, Recorded, Timeline};
 use crate::format::manifest::PartitionManifest;
 use crate::ids::{BackupId, PartitionId};
-use crate::inventory::status::BackupState;
+use crate::inventory::status::{BackupState, BackupStatus};
 use crate::restore_error::RestoreError;
 use crate::retry::RetryPolicy;
 
@@ -28,22 +28,40 @@ pub struct Extent {
     pub gap: Option<Position>,
 }
 
+/// The backups of an [`Abandoned`] log.
+pub struct Backups {
+    /// Each with its position, the newest first.
+    pub all: Vec<(Position, BackupId)>,
+    /// Whether there was a later one, whose manifest cannot be read.
+    pub lacks_newest: bool,
+}
+
 impl Recorded {
+    /// The position of a partition in a backup, if the status has it.
+    fn checkpoint(&self, id: BackupId, partition: PartitionId) -> Option<Position> {
+        let status = self.backups.iter().find(|it| it.backup_id == id)?;
+        let part = status.details.iter().find(|it| it.partition == partition)?;
+        Some(Position(part.checkpoint_position?.cast_signed()))
+    }
+
     /// Whether a log has a completed backup.
     pub fn has_backup_of(&self, log: &str) -> bool {
         let mut bases = self.bases.all.iter();
         bases.any(|base| base.log.as_deref() == Some(log))
     }
 
-    /// A damaged backup that follows the newest usable one of a log. Where its manifest does not name
-    /// the log, that of the backup before it counts.
-    pub fn damaged_at_end_of(&self, log: &str) -> Option<BackupId> {
-        let (mut current, mut found) = (None, None);
+    /// The damaged backups that follow the newest usable one of a log, the oldest first. Where a
+    /// manifest does not name the log, that of the backup before it counts.
+    pub fn damaged_at_end_of(&self, log: &str) -> Vec<BackupId> {
+        let (mut current, mut found) = (None, Vec::new());
         for status in &self.backups {
             let base = self.bases.get(status.backup_id);
             current = base.and_then(|it| it.log.as_deref()).or(current);
             if current == Some(log) && (base.is_some() || status.was_completed) {
-                found = base.is_none_or(|it| it.damaged).then_some(status.backup_id);
+                match base.is_none_or(|it| it.damaged) {
+                    true => found.push(status.backup_id),
+                    false => found.clear(),
+                }
             }
         }
         found
@@ -134,6 +152,21 @@ impl Ancestry {
         Ok(found)
     }
 
+    /// The partition's position in a backup that was completed, also if only the manifest of the
+    /// whole backup is damaged.
+    pub async fn position_in(&self, of: &BackupStatus) -> Result<Option<Position>, RestoreError> {
+        let position = if of.state == BackupState::Completed {
+            let own = of.details.iter().find(|it| it.partition == self.partition);
+            own.and_then(|it| it.checkpoint_position)
+        } else if of.was_completed {
+            let manifest = self.manifest(of.backup_id).await?;
+            manifest.map(|it| it.identity.checkpoint_position)
+        } else {
+            None
+        };
+        Ok(position.map(|position| Position(position.cast_signed())))
+    }
+
     /// The partition's manifest in a backup; `None` if it is absent or unreadable.
     pub async fn manifest(&self, id: BackupId) -> Result<Option<PartitionManifest>, RestoreError> {
         let retry = &RetryPolicy::default();
@@ -153,25 +186,33 @@ impl Ancestry {
     }
 
     /// All of another log.
-    pub fn whole(&self, other: &Timeline) -> Abandoned {
-        Abandoned {
-            archive: self.seen_from(&other.log),
+    pub async fn whole(&self, other: &Timeline) -> Result<Abandoned, RestoreError> {
+        self.after(other, Position(0)).await
+    }
+
+    async fn after(&self, other: &Timeline, after: Position) -> Result<Abandoned, RestoreError> {
+        let archive = self.seen_from(&other.log);
+        Ok(Abandoned {
+            after: match after {
+                Position(0) => archive.beginning().await?,
+                after => after,
+            },
+            archive,
             timeline: other.number,
-            after: Position(0),
-        }
+        })
     }
 
     /// The part of a predecessor's log that this one may lack; `None` if the store no longer shows
     /// where that begins.
     pub async fn abandoned(&self, other: &Timeline) -> Result<Option<Abandoned>, RestoreError> {
-        let (own, whole) = (self.seen_from(&self.log), self.whole(other));
+        let own = self.seen_from(&self.log);
         let mut after = own.agreement(&other.log).await?;
         let (ours, theirs) = (own.chain(&own.log), own.chain(&other.log));
         let is_common = |one: &&&Timeline| ours.contains(one) && theirs.contains(one);
         let mut diverged = ours.iter().chain(&theirs).filter(|one| !is_common(one));
         if after.is_none() && diverged.any(|one| one.rollback.is_some()) {
             // Only the log archive shows at which position volumes were copied.
-            return Ok(Some(whole));
+            return self.whole(other).await.map(Some);
         }
         // Retention may have removed the branch points on the other side.
         if after.is_none()
@@ -179,33 +220,36 @@ impl Ancestry {
         {
             after = own.agreement(&common.log).await?;
         }
-        Ok(after.map(|after| Abandoned { after, ..whole }))
+        match after {
+            Some(after) => self.after(other, after).await.map(Some),
+            None => Ok(None),
+        }
     }
 }
 
 impl Abandoned {
-    /// The backups of the abandoned part that are not known to be damaged, the newest first. Reading
-    /// from that needs the least of the archive, which retention may have trimmed.
-    pub fn backups(&self, recorded: &Recorded) -> Vec<(Position, BackupId)> {
-        let all = recorded.backups_of(&self.archive.log, self.archive.partition);
-        let mut later = Vec::from_iter(all.filter(|(position, _)| *position > self.after));
-        later.sort_by(|one, other| other.cmp(one));
-        later
-    }
-
-    /// Whether the newest backup of the abandoned part is known to be damaged.
-    pub fn ends_with_damaged_backup(&self, recorded: &Recorded) -> bool {
-        let damaged = recorded.damaged_at_end_of(&self.archive.log);
-        let status = recorded
-            .backups
-            .iter()
-            .find(|it| Some(it.backup_id) == damaged);
-        status.is_some_and(|status| {
-            let mut parts = status.details.iter();
-            let own = parts.find(|it| it.partition == self.archive.partition);
-            let position = own.and_then(|it| it.checkpoint_position);
-            position.is_none_or(|position| position.cast_signed() > self.after.0)
-        })
+    /// The backups of the abandoned part. Reading from the newest needs the least of the archive,
+    /// which retention may have trimmed. A damaged one counts, since the needed chunks may be intact.
+    pub async fn backups(&self, recorded: &Recorded) -> Result<Backups, RestoreError> {
+        let (log, partition) = (&self.archive.log, self.archive.partition);
+        let mut all = Vec::from_iter(recorded.backups_of(log, partition));
+        let mut lacks_newest = false;
+        for id in recorded.damaged_at_end_of(log) {
+            let Some(manifest) = self.archive.manifest(id).await? else {
+                lacks_newest = recorded
+                    .checkpoint(id, partition)
+                    .is_none_or(|position| position > self.after);
+                continue;
+            };
+            if manifest.log.is_some_and(|it| it.timeline == *log) {
+                let position = manifest.identity.checkpoint_position.cast_signed();
+                all.push((Position(position), id));
+                lacks_newest = false;
+            }
+        }
+        all.retain(|(position, _)| *position > self.after);
+        all.sort_by(|one, other| other.cmp(one));
+        Ok(Backups { all, lacks_newest })
     }
 
     /// Visits the archived batches after a position, also those behind a gap.

@@ -147,6 +147,23 @@ impl Ancestry {
         }
     }
 
+    /// The position before the partition's first record. It is not 0 if a restore has added the
+    /// partition, which then continues the positions of partition 1.
+    pub async fn beginning(&self) -> Result<Position, RestoreError> {
+        if let Some(leg) = self.legs(Position(0)).await?.last()
+            && let Some(Timeline {
+                origin: Some(origin),
+                ..
+            }) = self.history.get(leg.number)
+            && self.is_absent_at(origin).await?
+            && let Some(first) = self.probe(&leg.journal, 0).await?
+            && first.begin.next <= FIRST_OF_RESTORED
+        {
+            return Ok(first.begin.position);
+        }
+        Ok(Position(0))
+    }
+
     /// Whether the store shows that partition 1 does not count the partition at a branch point.
     async fn is_absent_at(&self, origin: &Origin) -> Result<bool, RestoreError> {
         let (store, retry) = (&*self.store, &RetryPolicy::never());

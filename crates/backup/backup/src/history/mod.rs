@@ -30,7 +30,7 @@ mod tips;
 mod trim;
 mod writers;
 
-pub use abandoned::{Abandoned, Extent};
+pub use abandoned::{Abandoned, Backups, Extent};
 pub use ancestry::{Ancestry, AncestryReader, LogBatches};
 pub use bases::refresh_caches;
 pub use fencing::HEARTBEAT_PATH;

@@ -121,7 +121,11 @@ impl<'a> Comparison<'a> {
                 "the log archive of partition {partition} does not have the restore point"
             ))
         })?;
-        let mut archive = archive.read_after(shared).await?;
+        let after = match shared {
+            Position(0) => archive.beginning().await?,
+            shared => shared,
+        };
+        let mut archive = archive.read_after(after).await?;
         while let Some(read) = archive.read().await? {
             let tally = Arc::clone(tally);
             let adding = blocking(move || {

@@ -63,8 +63,8 @@ pub async fn read(
     facts: &mut FactSet,
 ) -> Result<Extent, RestoreError> {
     let (partition, timeline) = (abandoned.archive.partition.0, abandoned.timeline);
-    let (mut after, backups) = (abandoned.after, abandoned.backups(recorded));
-    for &(position, backup) in &backups {
+    let (mut after, backups) = (abandoned.after, abandoned.backups(recorded).await?);
+    for &(position, backup) in &backups.all {
         if let Some(manifest) = abandoned.archive.manifest(backup).await? {
             match of_backup(&abandoned.archive.store, manifest, facts).await {
                 // That may be the reason for restoring an older one.
@@ -77,14 +77,13 @@ pub async fn read(
         }
         warn!(partition, timeline, %backup, "the erasures and versions in a backup cannot be read; trying earlier backups and the log archive");
     }
-    let has_damaged = abandoned.ends_with_damaged_backup(recorded);
     let visit = |entry: &Bytes| of_batch(entry, facts);
     let mut extent = abandoned.read(after, visit).await?;
     // Without the archive, only that backup had the later work.
-    if has_damaged && extent.end == after {
+    if backups.lacks_newest && extent.end == after {
         extent.gap = Some(after);
     }
-    if let Some(&(newest, _)) = backups.first().filter(|newest| newest.0 > extent.end) {
+    if let Some(&(newest, _)) = backups.all.first().filter(|newest| newest.0 > extent.end) {
         extent.gap.get_or_insert(extent.end);
         extent.end = newest;
     }

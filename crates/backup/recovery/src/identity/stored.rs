@@ -16,7 +16,7 @@ pub(crate) enum Newest {
     /// It has to replace that of the restored data.
     Snapshot {
         snapshot: Vec<u8>,
-        /// Why later changes may be missing.
+        /// Why some changes may be missing.
         gap: Option<String>,
     },
     /// The store has recorded no timeline for the restore point.
@@ -57,7 +57,7 @@ async fn at_end(
     let Some(end) = planner.rebase(&goal, &RecentSegments::default()).await? else {
         return Ok(None);
     };
-    let damaged = planner.recorded().damaged_at_end_of(&timeline.log);
+    let damaged = planner.recorded().damaged_at_end_of(&timeline.log).pop();
     let is_later = |backup: &_| *backup != end.moment.base.cluster.backup_id;
     if let Some(backup) = damaged
         .filter(is_later)
@@ -67,7 +67,10 @@ async fn at_end(
     }
     // Partition 1 may have archived changes after the last restore point.
     let read_tail = async |tables: &mut Tables| match Tail::at(&end.cursor, first) {
-        Some(mut tail) => tail.read(&**store, &mut |batch| tables.apply(batch)).await,
+        Some(tail) => {
+            tail.salvage(&**store, &mut |batch| tables.apply(batch))
+                .await
+        }
         None => Ok(None),
     };
     let point = RestorePoint {

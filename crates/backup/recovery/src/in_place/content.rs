@@ -13,15 +13,15 @@ use skep_config::BrokerConfig;
 use skep_data_dir::{DataDirState, Incarnation, inspect_data_dir};
 use tokio::sync::oneshot;
 
+use crate::in_place::host::FromStore;
 use crate::in_place::read::Read;
-use crate::restore::{Erased, LayoutSource, RestoreRequest, Restored, restore};
+use crate::restore::{Erased, LayoutSource, OUTAGE_PATIENCE, RestoreRequest, Restored, restore};
 
 /// Restores into a directory, which is empty; or finds out whether it could. The brokers of one
-/// restore have the same `id`, which no other restore has. With `stored_identity`, the newest identity
-/// comes from the store instead of the running brokers.
+/// restore have the same `id`, which no other restore has.
 pub async fn fill(
     config: &BrokerConfig,
-    (selection, id, stored_identity): (Selection, &str, bool),
+    (selection, id, from_store): (Selection, &str, FromStore),
     (directory, dry_run): (&Path, bool),
     read: Arc<Read>,
     cancel: Cancel,
@@ -37,10 +37,13 @@ pub async fn fill(
         let work = async {
             let store = open_blob_store(&store).map_err(|error| error.to_string())?;
             let request = RestoreRequest {
-                keeps_identity: stored_identity,
-                // The choice is applied when the facts of the running brokers are added.
-                erased: Erased::StaysErased,
-                patience: std::time::Duration::ZERO,
+                keeps_identity: from_store.identity,
+                erased: match from_store.facts {
+                    // The choice is applied when the facts of the running brokers are added.
+                    true => Erased::StaysErased,
+                    false => Erased::Ignored,
+                },
+                patience: OUTAGE_PATIENCE,
                 layout: LayoutSource::InEffect,
                 // Only backups with an index keep its segments in the store.
                 defers_history: config.index.as_ref().is_some_and(|it| it.backup),

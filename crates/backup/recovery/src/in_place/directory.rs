@@ -14,7 +14,7 @@ use skep_system::disk;
 use tokio::time::timeout;
 
 use crate::in_place::content::{fill, incarnation};
-use crate::in_place::host::Disk;
+use crate::in_place::host::{Disk, FromStore};
 use crate::in_place::read::Read;
 use crate::restore::Outcome;
 
@@ -68,11 +68,11 @@ impl DataDirectory {
         Ok(space.free.saturating_sub(reserved))
     }
 
-    async fn dry_run(&self, selection: Selection, stored_identity: bool) -> Reply<Check> {
+    async fn dry_run(&self, selection: Selection, from_store: FromStore) -> Reply<Check> {
         // What an interrupted restore has left is no reason against the next one.
         let directory = self.places.next().join("check");
         let read = Arc::default();
-        let point = (selection, "check", stored_identity);
+        let point = (selection, "check", from_store);
         let found = fill(&self.config, point, (&directory, true), read, Cancel::new()).await?;
         let Outcome::WouldDo {
             partitions,
@@ -131,8 +131,8 @@ impl Disk for DataDirectory {
         }))
     }
 
-    fn check(&self, selection: Selection, stored_identity: bool) -> BoxFuture<'_, Reply<Check>> {
-        Box::pin(self.dry_run(selection, stored_identity))
+    fn check(&self, selection: Selection, from_store: FromStore) -> BoxFuture<'_, Reply<Check>> {
+        Box::pin(self.dry_run(selection, from_store))
     }
 
     fn prepare(
@@ -145,7 +145,11 @@ impl Disk for DataDirectory {
         Box::pin(async move {
             let directory = self.places.next();
             let place = (directory.as_path(), false);
-            let point = (selection, id.as_str(), stored_identity);
+            let from_store = FromStore {
+                identity: stored_identity,
+                facts: true,
+            };
+            let point = (selection, id.as_str(), from_store);
             let filling = fill(&self.config, point, place, read, cancel.clone());
             let mut filling = std::pin::pin!(filling);
             loop {

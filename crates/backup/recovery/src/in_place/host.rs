@@ -13,6 +13,15 @@ use crate::identity::Keeper;
 use crate::in_place::part::Participation;
 use crate::in_place::read::Read;
 
+/// What a restore reads from the store besides its restore point.
+#[derive(Clone, Copy, Default)]
+pub struct FromStore {
+    /// The newest users and rights.
+    pub identity: bool,
+    /// The later erasures and versions.
+    pub facts: bool,
+}
+
 /// A broker.
 pub struct Host {
     /// Its node id.
@@ -93,9 +102,8 @@ pub trait Disk: Send + Sync {
     /// Writes the switch record, or removes it.
     fn record(&self, switch: Option<Switch>) -> BoxFuture<'_, Reply<()>>;
 
-    /// Resolves a selection, and checks that it could be restored. With `stored_identity`, that
-    /// includes the newest identity and facts in the store.
-    fn check(&self, selection: Selection, stored_identity: bool) -> BoxFuture<'_, Reply<Check>>;
+    /// Resolves a selection, and checks that it could be restored.
+    fn check(&self, selection: Selection, from_store: FromStore) -> BoxFuture<'_, Reply<Check>>;
 
     /// Restores beside the data. The same selection and id give the same incarnation everywhere.
     /// The flag says whether to keep the newest identity in the store.

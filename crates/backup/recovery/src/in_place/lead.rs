@@ -15,6 +15,7 @@ use skep_admin::{
 use skep_backup::Cancel;
 use tracing::{info, warn};
 
+use crate::in_place::host::FromStore;
 use crate::in_place::node::{BackTo, InPlace, Led, Options};
 use crate::in_place::part::hex;
 
@@ -60,8 +61,12 @@ impl InPlace {
         let (back_to, mut notes) = match target {
             RestoreTarget::Stored(selection) => {
                 // Pins restore point and timeline: the store changes while the others read it.
-                let stored_identity = options.is_empty && !options.restore_identity;
-                let own = self.host.disk.check(selection, stored_identity).await?;
+                let from_store = FromStore {
+                    identity: options.is_empty && !options.restore_identity,
+                    // Otherwise the running brokers have them.
+                    facts: options.is_empty,
+                };
+                let own = self.host.disk.check(selection, from_store).await?;
                 let selection = own.found;
                 reports = self.reports(&Order::Check { selection }).await?;
                 (BackTo::Stored(selection), own.notes)

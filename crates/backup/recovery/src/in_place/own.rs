@@ -10,7 +10,7 @@ use skep_data_dir::{Incarnation, Promise, Stage, Switch};
 use tracing::{info, warn};
 
 use crate::facts::Restoration;
-use crate::in_place::host::Host;
+use crate::in_place::host::{FromStore, Host};
 use crate::in_place::node::InPlace;
 use crate::in_place::part::{Attempt, OwnPart, hex};
 
@@ -39,7 +39,12 @@ impl InPlace {
             Order::Report => {}
             Order::ReportKept => kept = self.host.disk.previous().await?,
             Order::Check { selection } => {
-                check = Some(self.host.disk.check(selection, false).await?)
+                check = Some(
+                    self.host
+                        .disk
+                        .check(selection, FromStore::default())
+                        .await?,
+                )
             }
             Order::Prepare {
                 id,

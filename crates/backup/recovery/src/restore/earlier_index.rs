@@ -14,6 +14,7 @@ use tokio::task::spawn_blocking;
 use tracing::warn;
 
 use super::index_feed::{failed, feed};
+use super::outage::outlast;
 
 /// Earlier backups that are tried. Each costs a download.
 const BACKUPS_TRIED: usize = 3;
@@ -27,7 +28,7 @@ pub(crate) async fn rebuild(
     options: &RestoreOptions,
 ) -> Result<bool, RestoreError> {
     use RestoreError::{Cancelled, Unauthorized, Unreachable};
-    match attempt(store, manifest, place, options).await {
+    match outlast(options, || attempt(store, manifest, place, options)).await {
         Err(error) if !matches!(error, Cancelled | Unauthorized(_) | Unreachable(_)) => {
             let partition = manifest.identity.partition.0;
             warn!(partition, %error, "the damaged index in the backup cannot be rebuilt");

@@ -1,24 +1,19 @@
 //! Reads the erasures and version counters that a restore leaves to its broker.
 
 use std::path::Path;
-use std::time::Duration;
 
 use skep_backup::history::{Cause, Origin, Recorded, Timeline};
 use skep_backup::journal::shown;
-use skep_backup::{RestoreError, RestorePoint, RetryPolicy};
+use skep_backup::{RestoreError, RestoreOptions, RestorePoint, RetryPolicy};
 use skep_blob::BlobRef;
 use skep_config::BrokerConfig;
 use skep_data_dir::{IdentityFile, RestoreMarker};
 use skep_protocol::{CutId, Feature, FeatureLevel};
 use skep_system::clock::now_ms;
-use tokio::time::{Instant, sleep};
 
-use super::RestoreRequest;
+use super::outage::outlast;
 use crate::facts::{FactSets, Restoration, stored};
 use crate::in_place::hex;
-
-/// Pause before the store is read again after an outage.
-const RETRY_PAUSE: Duration = Duration::from_secs(2);
 
 /// Stands for the key of the new log.
 const UNRECORDED: &str = "unrecorded";
@@ -33,7 +28,7 @@ pub enum Erased {
     StaysErased,
     /// It comes back.
     Returns,
-    /// The copy is only checked and then deleted, so no later facts are read.
+    /// No later facts are read, since the restore is only a check or a rehearsal.
     Ignored,
 }
 
@@ -48,26 +43,20 @@ impl Later {
     pub async fn read(
         store: &BlobRef,
         marker: &RestoreMarker,
-        request: &RestoreRequest,
+        erased: Erased,
+        options: &RestoreOptions,
     ) -> Result<Option<Later>, RestoreError> {
-        if request.erased == Erased::Ignored {
+        if erased == Erased::Ignored {
             return Ok(None);
         }
-        let deadline = Instant::now() + request.patience;
-        loop {
-            match read(store, marker).await {
-                Ok((facts, has_gap)) => return Ok(Some(Later { facts, has_gap })),
-                Err(RestoreError::Unreachable(_)) if Instant::now() < deadline => {
-                    sleep(RETRY_PAUSE).await;
-                }
-                Err(cause) => {
-                    return Err(RestoreError::Omission {
-                        subject: "the erasures and versions after the restore point".to_owned(),
-                        cause: Box::new(cause),
-                        remedy: "Repeat the restore when the store is available",
-                    });
-                }
-            }
+        match outlast(options, || read(store, marker)).await {
+            Ok((facts, has_gap)) => Ok(Some(Later { facts, has_gap })),
+            Err(RestoreError::Cancelled) => Err(RestoreError::Cancelled),
+            Err(cause) => Err(RestoreError::Omission {
+                subject: "the erasures and versions after the restore point".to_owned(),
+                cause: Box::new(cause),
+                remedy: "Repeat the restore when the store is available",
+            }),
         }
     }
 

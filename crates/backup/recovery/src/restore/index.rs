@@ -67,7 +67,7 @@ impl GivenIndex<'_> {
                 break;
             };
             note = Some(format!(
-                "partition {partition}: {path} is {kind}. The state is complete. The broker restores the history while it runs, and reports the damaged part as HISTORY_MISSING until you run 'skep backup verify {backup} --repair'"
+                "partition {partition}: {path} is {kind}. The state is complete. The broker restores the history while it runs. If neither a replica nor the log archive has the damaged part, it reports HISTORY_MISSING until you run 'skep backup verify {backup} --repair'"
             ));
             given::remove(&directory).map_err(|error| failed(partition, &error))?;
             restored = self

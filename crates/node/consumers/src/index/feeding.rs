@@ -16,7 +16,7 @@ use skep_exporter::thread::export_until_failure;
 use skep_exporter::{
     Election, ExportError, Exported, Exporter, Mark, PositionFile, Progress, Source, Worker,
 };
-use skep_index::given::{ArchivedIndex, OtherIndexes};
+use skep_index::given::OtherIndexes;
 use skep_index::{Index, IndexWriter, Settings, defer_damaged_segments, given};
 use skep_partition::{Bookkeeping, Event, FrozenContent, Inbox, LocalPosition, next_after};
 use skep_protocol::{
@@ -78,8 +78,6 @@ pub struct Feeding {
     pub added: Mutex<Option<FrozenContent>>,
     /// The partition's other replicas.
     pub others: Arc<dyn OtherIndexes>,
-    /// Its backups, with the log archive.
-    pub archive: Option<Box<dyn ArchivedIndex>>,
     /// Whether the present index is one of theirs.
     pub is_of_others: AtomicBool,
     /// When the backup store was last found not to have the index.
@@ -182,7 +180,11 @@ impl Feeding {
 
     /// Feeds the index until the feed is stopped or something fails.
     fn feed(&self, anew: bool) -> Result<(), Fault> {
+        let has_replacement = self.shown.has_replacement();
         self.shown.set_replacement(false);
+        if has_replacement && self.take_rebuilt()? {
+            self.pins.release_all();
+        }
         let added = self.added.lock().take();
         let stored = match anew {
             true => None,

@@ -12,9 +12,7 @@ use skep_protocol::Position;
 use tracing::info;
 
 use crate::index::feeding::{Fault, Feeding, Loss, STOP_INTERVAL};
-
-/// The ending of the directory with an index from the backup store.
-pub(super) const REBUILT: &str = "rebuilt";
+use crate::index::restoring::REBUILT;
 
 /// How long an index from another replica waits for the log that follows it.
 const GIVEN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -65,7 +63,13 @@ impl Feeding {
             return Ok(None);
         }
         match self.rebuild(begin) {
-            Ok(()) => return self.take_rebuilt().map(Some),
+            Ok(()) => {
+                self.take_rebuilt()?;
+                return self.stored()?.map(Some).ok_or_else(|| Fault {
+                    reason: "the log no longer continues the rebuilt index".to_owned(),
+                    begins_anew: false,
+                });
+            }
             Err(NotGiven::None) => {}
             Err(_) if Bug::OutageCostsHistory.is_planted() => return Ok(None),
             // An outage proves no loss.
@@ -114,7 +118,7 @@ impl Feeding {
 
     /// Makes the index up to the state at `begin` from the backup store.
     fn rebuild(&self, begin: Progress) -> Result<(), NotGiven> {
-        let archive = self.archive.as_ref().ok_or(NotGiven::None)?;
+        let archive = self.restoring.archive.as_ref().ok_or(NotGiven::None)?;
         let asked = *self.archive_asked.lock();
         if asked.is_some_and(|at| at.elapsed() < ARCHIVE_PAUSE) {
             return Err(NotGiven::None);
@@ -124,21 +128,21 @@ impl Feeding {
         // Set first: a record that makes the index panic would do so again.
         *self.archive_asked.lock() = Some(Instant::now());
         let stops_within = |time| self.backlog.feed.stops_within(time);
-        let made = archive.rebuild(begin, &rebuilt, &stops_within);
+        let made = archive.rebuild(begin, &rebuilt, false, &stops_within);
         *self.archive_asked.lock() = (made == Err(NotGiven::None)).then(Instant::now);
         made
     }
 
-    fn take_rebuilt(&self) -> Result<Progress, Fault> {
+    /// Begins with the index from the backup store, if there is one.
+    pub(super) fn take_rebuilt(&self) -> Result<bool, Fault> {
         let rebuilt = self.directory.with_extension(REBUILT);
-        given::take(&rebuilt, &self.directory, &self.position)?;
-        info!(
-            partition = self.partition.0,
-            "the index was rebuilt from a backup and the log archive"
-        );
-        self.stored()?.ok_or_else(|| Fault {
-            reason: "the log no longer continues the rebuilt index".to_owned(),
-            begins_anew: false,
-        })
+        let is_taken = rebuilt.exists() && given::take(&rebuilt, &self.directory, &self.position)?;
+        if is_taken {
+            info!(
+                partition = self.partition.0,
+                "the index was rebuilt from a backup and the log archive"
+            );
+        }
+        Ok(is_taken)
     }
 }

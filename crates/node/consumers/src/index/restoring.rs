@@ -1,12 +1,13 @@
 //! Restores the pending segments of an open index, newest first: from the data that an in-place
 //! restore has kept, or else from any backup that has them. Failing that, it fetches the complete
-//! index of another replica, whose segments may have been joined since. So does an index that has
-//! given up history, as soon as a replica that has it answers.
+//! index of another replica, whose segments may have been joined since, or else rebuilds the index
+//! from an earlier backup and the log archive. An index that has given up history is replaced as soon
+//! as a replica that has it answers.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use skep_backup::testkit::Bug;
 use skep_backup::{
@@ -17,8 +18,9 @@ use skep_backup_service::SetupError;
 use skep_backup_service::store::open_blob_store;
 use skep_config::BackupStoreConfig;
 use skep_data_dir::Places;
+use skep_exporter::PositionFile;
 use skep_governor::{Kind, work};
-use skep_index::given::{OtherIndexes, remove};
+use skep_index::given::{ArchivedIndex, NotGiven, OtherIndexes, remove};
 use skep_index::{Index, IndexError, link_segment, segment_files};
 use skep_system::backoff::Backoff;
 use skep_system::shutdown::unless;
@@ -30,6 +32,8 @@ use crate::index::shown::Shown;
 
 /// The ending of the directory with the segment that is being restored.
 pub(super) const RESTORING: &str = "restoring";
+/// The ending of the directory with an index from the backup store.
+pub(super) const REBUILT: &str = "rebuilt";
 
 /// How long the index waits before it opens, so that nobody sees a small history incomplete.
 const HEAD_START: Duration = Duration::from_secs(1);
@@ -37,6 +41,8 @@ const RETRY_MIN: Duration = Duration::from_secs(1);
 const RETRY_MAX: Duration = Duration::from_secs(30);
 /// The longest pause for a missing segment: looking for it reads the manifests of all backups.
 const SEARCH_PAUSE_MAX: Duration = Duration::from_secs(600);
+/// The pause after a rebuild that the store does not have enough for. Each downloads whole indexes.
+const REBUILD_PAUSE: Duration = Duration::from_secs(3_600);
 /// Chunks that are read at once, which takes memory from a running broker.
 const PARALLELISM: usize = 2;
 
@@ -55,6 +61,10 @@ pub struct Restoring {
     pub others: Arc<dyn OtherIndexes>,
     /// Where an index of theirs waits until it is taken over.
     pub given: PathBuf,
+    /// The partition's backups, with the log archive.
+    pub archive: Option<Arc<dyn ArchivedIndex>>,
+    /// The file with the index's position in the log.
+    pub position: PathBuf,
     pub backlog: Arc<Backlog>,
 }
 
@@ -126,6 +136,7 @@ impl Restoring {
     fn run(&self, index: &Index, shown: &Shown, runtime: &Runtime, stop: &Cancel) {
         let (partition, staging) = (self.partition.0, self.directory.with_extension(RESTORING));
         let mut backoff = Backoff::new(RETRY_MIN, SEARCH_PAUSE_MAX);
+        let mut next_rebuild = Instant::now();
         loop {
             let Some(attempt) = complete(runtime, stop, self.attempt(index, shown, &staging))
             else {
@@ -158,6 +169,16 @@ impl Restoring {
             }
             warn!(partition, reason = %obstacle, again_in = ?pause, "some history cannot be restored");
             shown.set_restore_failure(Some((obstacle.to_string(), is_missing)));
+            if is_missing && next_rebuild <= Instant::now() {
+                match self.rebuild(shown, runtime, stop) {
+                    Ok(()) => return,
+                    Err(NotGiven::None) => next_rebuild = Instant::now() + REBUILD_PAUSE,
+                    Err(NotGiven::Failed(reason)) => {
+                        warn!(partition, reason, "the index cannot be rebuilt yet");
+                        pause = pause.min(RETRY_MAX);
+                    }
+                }
+            }
             let pause = async { tokio::time::sleep(pause).await };
             if complete(runtime, stop, pause).is_none() {
                 return;
@@ -193,6 +214,24 @@ impl Restoring {
         shown.set_replacement(true);
         self.backlog.request_flush();
         true
+    }
+
+    /// Has the index replaced by a complete one from the backup store. It serves searches meanwhile.
+    fn rebuild(&self, shown: &Shown, runtime: &Runtime, stop: &Cancel) -> Result<(), NotGiven> {
+        let archive = self.archive.as_ref().ok_or(NotGiven::None)?;
+        let failed = |error: std::io::Error| NotGiven::Failed(error.to_string());
+        let written = PositionFile::open(&self.position).map_err(failed)?;
+        let progress = written.progress().ok_or(NotGiven::None)?;
+        let rebuilt = self.directory.with_extension(REBUILT);
+        remove(&rebuilt).map_err(failed)?;
+        let stops_within = |time| {
+            let pause = async { tokio::time::sleep(time).await };
+            stop.is_cancelled() || complete(runtime, stop, pause).is_none()
+        };
+        archive.rebuild(progress, &rebuilt, true, &stops_within)?;
+        shown.set_replacement(true);
+        self.backlog.request_flush();
+        Ok(())
     }
 
     /// Restores all segments that can be had.

@@ -94,6 +94,12 @@ impl AuditReader {
             let present = present.ok_or("the index is busy")?;
             return match rows.audit_entries((work.after, work.timeline), &present, cursor) {
                 Ok(Some(entries)) => Ok(Read::Entries(entries)),
+                // The store may have the entries that it lacks.
+                Ok(None) if rebuild.is_of_kept() && rebuild.lacks_history() => {
+                    self.rows = None;
+                    rebuild.reject("the kept index lacks history".to_owned());
+                    Ok(Read::Entries(Vec::new()))
+                }
                 Ok(None) if rebuild.skipped() > work.after => Ok(Read::Lost(
                     "neither its log archive nor a backup with an index has all of its work"
                         .to_owned(),

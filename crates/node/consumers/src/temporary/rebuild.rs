@@ -6,10 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
-use skep_backup::{
-    BackupError, BackupId, BackupState, RestoreError, RetryPolicy, StoredIndex, list_backups,
-    read_backup,
-};
+use skep_backup::{BackupId, RestoreError, RetryPolicy, StoredIndex, list_backups};
 use skep_exporter::{Lineage as _, Progress};
 use skep_index::export::{Changes, Hold};
 use skep_index::{Retention, Settings};
@@ -67,30 +64,17 @@ impl Rebuild {
     ) -> Result<Rebuild, String> {
         let ancestry = context.lineage.ancestry()?;
         let partitions = context.lineage.partition_count();
-        let partition = ancestry.partition;
-        let backups = ask(&context.lineage.runtime, async move {
-            list_backups(
-                &*ancestry.store,
-                partitions,
-                now_ms(),
-                &RetryPolicy::never(),
-            )
-            .await
+        let mut bases = ask(&context.lineage.runtime, async move {
+            let retry = RetryPolicy::never();
+            let backups = list_backups(&*ancestry.store, partitions, now_ms(), &retry).await?;
+            let mut bases = Vec::new();
+            for backup in backups {
+                let position = ancestry.position_in(&backup).await?;
+                bases.extend(position.map(|position| (position, Some(backup.backup_id))));
+            }
+            Ok::<_, RestoreError>(bases)
         })?;
-        let completed = backups
-            .iter()
-            .filter(|one| one.state == BackupState::Completed);
-        let bases = completed.filter_map(|one| {
-            let part = one
-                .details
-                .iter()
-                .find(|part| part.partition == partition)?;
-            Some((
-                Position(part.checkpoint_position?.cast_signed()),
-                Some(one.backup_id),
-            ))
-        });
-        let mut bases: Vec<_> = bases.chain([(Position(0), None)]).collect();
+        bases.push((Position(0), None));
         bases.retain(|(position, _)| within.contains(position));
         bases.sort_by_key(|(position, _)| (*position > after, position.0.abs_diff(after.0)));
         let hold = Arc::new(Hold::new(false));
@@ -157,6 +141,19 @@ impl Rebuild {
             Stage::Feeding(temporary) => temporary.base,
             _ => Position::NONE,
         }
+    }
+
+    /// Whether the index that is [`Advance::Ready`] has given up history, or has yet to get some.
+    pub fn lacks_history(&self) -> bool {
+        let Stage::Feeding(temporary) = &self.stage else {
+            return false;
+        };
+        temporary.index.is_restoring() || temporary.index.usage().lost_until.is_some()
+    }
+
+    /// Whether that index began with the kept one.
+    pub(super) const fn is_of_kept(&self) -> bool {
+        self.kept.is_some()
     }
 
     /// Links the index into a directory once it is [`Advance::Ready`].
@@ -291,17 +288,10 @@ fn stored_index(
 ) -> Result<Option<StoredIndex>, String> {
     let ancestry = context.lineage.ancestry()?;
     ask(&context.lineage.runtime, async move {
-        let manifests = match read_backup(&*ancestry.store, backup, &RetryPolicy::never()).await {
-            Ok((_, manifests)) => manifests,
-            Err(error @ BackupError::Store { .. }) => return Err(RestoreError::from(error)),
-            // Damaged, or deleted meanwhile.
-            Err(_) => return Ok(None),
-        };
-        let own = manifests
-            .into_iter()
-            .find(|one| one.identity.partition == ancestry.partition);
+        // It may be damaged, or deleted meanwhile.
+        let own = ancestry.manifest(backup).await?;
         let Some((log, index)) = own.and_then(|own| own.log.zip(own.index)) else {
-            return Ok(None);
+            return Ok::<_, RestoreError>(None);
         };
         let agreed = ancestry.agreement(&log.timeline).await?;
         Ok((agreed >= Some(position)).then_some(index))

@@ -1,6 +1,7 @@
 //! Makes the replacement for an index that is damaged or lost, and that no other replica has.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use skep_config::BrokerConfig;
@@ -22,9 +23,9 @@ pub fn archived_index(
     config: &BrokerConfig,
     partition: PartitionId,
     (exporters, indexes): (&Exporters, &Indexes),
-) -> Option<Box<dyn ArchivedIndex>> {
+) -> Option<Arc<dyn ArchivedIndex>> {
     let lineage = exporters.lineage(partition, indexes.row_source(partition)?.log);
-    Some(Box::new(Context::new(config, lineage, None)?))
+    Some(Arc::new(Context::new(config, lineage, None)?))
 }
 
 impl ArchivedIndex for Context {
@@ -32,6 +33,7 @@ impl ArchivedIndex for Context {
         &self,
         progress: Progress,
         to: &Path,
+        must_be_complete: bool,
         stops_within: &dyn Fn(Duration) -> bool,
     ) -> Result<(), NotGiven> {
         if !self.lineage.is_admitted().map_err(NotGiven::Failed)? {
@@ -58,6 +60,10 @@ impl ArchivedIndex for Context {
             pause = match rebuild.advance(self, target).map_err(NotGiven::Failed)? {
                 Advance::Working => Duration::ZERO,
                 Advance::Waiting => POLL_INTERVAL,
+                Advance::Ready(_) if must_be_complete && rebuild.lacks_history() => {
+                    rebuild.reject("its index lacks history".to_owned());
+                    Duration::ZERO
+                }
                 Advance::Ready(_) => return rebuild.keep(progress, to).map_err(NotGiven::Failed),
                 Advance::Impossible(reason) => {
                     let partition = self.lineage.partition.0;

@@ -300,6 +300,7 @@ fn audit_entries_survive_the_loss_of_their_partition() {
         let partition = skep_protocol::Key(key.parse().unwrap()).partition();
         (partition == 2).then(|| key.clone()).ok_or(key)
     });
+    await_one(&place, &["--action", "SCALE"]);
     let before = audit(&place, &[]);
     assert_eq!(broker.stop(), Some(0));
     place.lose_data();
@@ -326,10 +327,22 @@ fn a_partition_that_a_restore_adds_lacks_no_history() {
     assert_eq!(broker.stop(), Some(0));
     place.lose_data();
     place.skep(&["restore", "offline", "--backupId=1"]);
-    let _broker = place.start();
+    let broker = place.start();
     place.take_backup(2);
     let status = text_of(&place.run(&["status"]));
     assert!(!status.contains("HISTORY_"), "{status}");
+
+    // Its archive does not begin at position 1, which is no gap.
+    let started = [(); 6].map(|()| start(port_of(&place)));
+    assert_eq!(broker.stop(), Some(0));
+    place.lose_data();
+    let told = place.skep(&["restore", "offline", "--backupId=1"]);
+    assert!(!told.contains("damaged"), "{told}");
+    let _broker = place.start();
+    for instance in &started {
+        await_one(&place, &["--instance", instance]);
+    }
+    assert!(audit(&place, &["--action", "MERGE_TIMELINE"]).is_empty());
 }
 
 #[test]
@@ -373,19 +386,25 @@ fn damaged_archive_costs_no_audit_entry_in_place() {
 
 #[test]
 fn facts_survive_in_a_later_backup_without_the_archive() {
-    let mut place = Place::new(1);
-    place.serve_rest();
-    let broker = place.start();
-    let customers = Customers::create(&place);
-    place.take_backup(1);
-    let before = customers.erase(&place);
-    place.take_backup(2);
-    broker.kill();
-    place.lose_data();
-    place.skep(&["restore", "offline", "--backupId=1"]);
-    let _broker = place.start();
-    customers.assert_erased(&place, 3);
-    await_entries(&place, &before);
+    for is_manifest_damaged in [false, true] {
+        let mut place = Place::new(1);
+        place.serve_rest();
+        let broker = place.start();
+        let customers = Customers::create(&place);
+        place.take_backup(1);
+        let before = customers.erase(&place);
+        place.take_backup(2);
+        broker.kill();
+        if is_manifest_damaged {
+            std::fs::write(&backup_files(&place, "2/manifest.json")[0], "damaged").unwrap();
+        }
+        place.lose_data();
+        let told = place.skep(&["restore", "offline", "--backupId=1"]);
+        assert!(!told.contains("erase again"), "{told}");
+        let _broker = place.start();
+        customers.assert_erased(&place, 3);
+        await_entries(&place, &before);
+    }
 }
 
 #[test]
@@ -439,7 +458,8 @@ fn a_damaged_manifest_does_not_hide_later_facts_silently() {
         let (_, told) = place.fails(&restore);
         assert!(told.contains("--restore-identity"), "{told}");
         let told = place.skep(&[&restore[..], &["--restore-identity"]].concat());
-        assert!(told.contains("erase again what has returned"), "{told}");
+        let has_lost = told.contains("erase again what has returned");
+        assert_eq!(has_lost, manifest.contains("partition"), "{told}");
     }
 }
 
@@ -451,15 +471,19 @@ fn the_preview_of_an_empty_cluster_names_lost_facts() {
     place.take_backup(1);
     place.take_backup(2);
     broker.kill();
-    std::fs::write(&backup_files(&place, "2/manifest.json")[0], "damaged").unwrap();
+    let manifests = backup_files(&place, "2/partition-00001.json");
+    std::fs::write(&manifests[0], "damaged").unwrap();
     place.lose_data();
     let _broker = launch(&place);
+    let preview = ["restore", "cluster", "--backupId=1", "--dry-run"];
     eventually(|| {
-        let told = place.insist(&["restore", "cluster", "--backupId=1", "--dry-run"]);
+        let told = place.insist(&preview);
         told.contains("erase again what has returned")
             .then_some(())
             .ok_or(told)
     });
+    let told = place.insist(&[&preview[..], &["--restore-identity"]].concat());
+    assert!(told.contains("erase again what has returned"), "{told}");
 }
 
 #[test]

@@ -190,6 +190,36 @@ fn history_that_the_store_has_lost_comes_from_a_complete_replica() {
     await_all_ended(ports[1]);
 }
 
+#[test]
+fn a_segment_that_no_backup_has_is_rebuilt_from_the_log_archive() {
+    let mut place = Place::new(1);
+    place.use_backup_defaults();
+    place.set("ZEEBE_CLOCK_CONTROLLED", "true");
+    place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUS", "true");
+    let port = place.serve_rest();
+    let broker = place.start();
+    await_archive(&place);
+    deploy(&place);
+    (0..2).for_each(|_| orders(port));
+    let offset = json!({ "offsetMilli": 120_000 }).to_string();
+    assert_eq!(place.ask("POST", "/actuator/clock/add", &offset).0, 200);
+    start(port, 5);
+    place.take_backup(1);
+    assert_eq!(broker.stop(), Some(0));
+    let chunks = backup_files(&place, "chunks").into_iter();
+    let largest = chunks.max_by_key(|it| it.metadata().unwrap().len());
+    std::fs::remove_file(largest.unwrap()).unwrap();
+
+    place.lose_data();
+    let told = place.skep(&["restore", "offline", "--backupId=1"]);
+    assert!(told.contains("while it runs"), "{told}");
+    let mut broker = place.start();
+    broker.line("the index was rebuilt from a backup and the log archive");
+    await_health(&place, "HISTORY_", false);
+    await_all_ended(port);
+    place.take_backup(2);
+}
+
 fn await_all_ended(port: u16) {
     let ended = r#"{"filter": {"state": "COMPLETED"}, "page": {"limit": 1}}"#;
     eventually(|| {

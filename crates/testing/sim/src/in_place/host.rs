@@ -13,7 +13,7 @@ use skep_admin::orders::{self, Order, Report};
 use skep_admin::{Estimate, Point, PreviousData, Reply, RequestError, Selection};
 use skep_backup::Cancel;
 use skep_data_dir::{Incarnation, Switch};
-use skep_recovery::in_place::{Clock, Disk, Peers, Read};
+use skep_recovery::in_place::{Clock, Disk, FromStore, Peers, Read};
 
 use crate::in_place::{Action, Brokers, Data, violation};
 use crate::violation::Check;
@@ -233,7 +233,7 @@ impl Disk for Process {
         })
     }
 
-    fn check(&self, selection: Selection, _: bool) -> BoxFuture<'_, Reply<orders::Check>> {
+    fn check(&self, selection: Selection, _: FromStore) -> BoxFuture<'_, Reply<orders::Check>> {
         let cut = self.on_disk(move |brokers, node, data| match selection.point {
             Point::At(cut) => Ok(Some(cut)),
             _ => data.wanted_cut(brokers.all[node].life),
