@@ -23,7 +23,7 @@ fn exports(place: &Place) -> PathBuf {
 }
 
 /// Exports all records into a directory of the place.
-fn with_exporter(mut place: Place) -> Place {
+pub fn with_exporter(mut place: Place) -> Place {
     let directory = exports(&place);
     place.set("ZEEBE_BROKER_EXPORTERS_FILE_CLASSNAME", "JsonLinesExporter");
     place.set(
