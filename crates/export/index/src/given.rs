@@ -38,13 +38,14 @@ pub trait OtherIndexes: Send + Sync {
 
 /// The index of a partition in its backups and its log archive.
 pub trait ArchivedIndex: Send + Sync {
-    /// Makes the index that continues at `progress`. It blocks; `stops_within` pauses for a time,
-    /// and says whether to give up. With `must_be_complete`, it uses no backup that lacks history.
+    /// Makes the index that continues at `progress`, which may advance meanwhile. It blocks;
+    /// `stops_within` pauses for a time, and says whether to give up. If the index is to replace one
+    /// that only lacks the segments `missing`, it uses no backup that has those, or has lost history.
     fn rebuild(
         &self,
-        progress: Progress,
+        progress: &dyn Fn() -> Option<Progress>,
         to: &Path,
-        must_be_complete: bool,
+        missing: &[String],
         stops_within: &dyn Fn(Duration) -> bool,
     ) -> std::result::Result<(), NotGiven>;
 }
@@ -65,6 +66,15 @@ const POSITION: &str = "position";
 pub fn complete(directory: &Path, progress: Progress) -> Result<()> {
     let mark = pinned_mark(directory).map_err(Error::other)?;
     PositionFile::create(&directory.join(POSITION), progress, mark)
+}
+
+/// Where the index in this directory goes on, if it is complete.
+pub fn progress(directory: &Path) -> Result<Option<Progress>> {
+    let position = directory.join(POSITION);
+    match position.try_exists()? {
+        true => Ok(PositionFile::open(&position)?.progress()),
+        false => Ok(None),
+    }
 }
 
 /// Puts a given index into the place of the partition's own, if there is one.

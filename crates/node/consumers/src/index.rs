@@ -238,6 +238,7 @@ impl Indexes {
             return;
         };
         one.pins.withdraw();
+        remove_temporary(&self.of_partition(partition).with_extension(REBUILT));
         if !self.config.backup {
             // They may be left from when it was set otherwise.
             one.pins.release_all();

@@ -67,18 +67,14 @@ impl Tail {
         self.read_with(store, apply, OnGap::Stop).await
     }
 
-    /// The same for a log that has ended: since no gap will close, it also passes on the batches
-    /// behind one. Returns the reason for the first gap.
+    /// Passes on the batches behind the gap at which [`Tail::read`] has stopped. That is for a log
+    /// that has ended, since otherwise the gap may close.
     pub async fn salvage(
-        mut self,
+        &mut self,
         store: &dyn BlobStore,
         apply: &mut Apply<'_>,
-    ) -> Result<Option<String>, RestoreError> {
-        let gap = self.read(store, apply).await?;
-        if gap.is_some() {
-            self.read_with(store, apply, OnGap::Skip).await?;
-        }
-        Ok(gap)
+    ) -> Result<(), RestoreError> {
+        self.read_with(store, apply, OnGap::Skip).await.map(drop)
     }
 
     async fn read_with(

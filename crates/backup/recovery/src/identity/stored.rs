@@ -37,9 +37,10 @@ pub(crate) async fn newest(
     };
     let root = history.ancestry(own).last();
     let related = history.all().iter().rev();
+    let mut gap = None;
     for timeline in related.filter(|one| history.ancestry(one).last() == root) {
         let first = history.first_of(&timeline.log).unwrap_or(timeline);
-        if let Some(found) = at_end(store, planner, (first, timeline), last).await? {
+        if let Some(found) = at_end(store, planner, (first, timeline), (last, &mut gap)).await? {
             return Ok(found);
         }
     }
@@ -47,11 +48,12 @@ pub(crate) async fn newest(
 }
 
 /// `None` if the timeline has no identity of its own yet. `first` is the one that began its log.
+/// `gap` keeps the first gap in this or a later timeline.
 async fn at_end(
     store: &BlobRef,
     planner: &mut Planner<'_>,
     (first, timeline): (&Timeline, &Timeline),
-    last: Option<RestorePoint>,
+    (last, gap): (Option<RestorePoint>, &mut Option<String>),
 ) -> Result<Option<Newest>, RestoreError> {
     let goal = Goal::Before(timeline.clone(), u64::MAX);
     let Some(end) = planner.rebase(&goal, &RecentSegments::default()).await? else {
@@ -66,11 +68,9 @@ async fn at_end(
         return Err(RestoreError::KnownDamaged { backup });
     }
     // Partition 1 may have archived changes after the last restore point.
-    let read_tail = async |tables: &mut Tables| match Tail::at(&end.cursor, first) {
-        Some(tail) => {
-            tail.salvage(&**store, &mut |batch| tables.apply(batch))
-                .await
-        }
+    let mut tail = Tail::at(&end.cursor, first);
+    let read_tail = async |tail: &mut Option<Tail>, tables: &mut Tables| match tail {
+        Some(tail) => tail.read(&**store, &mut |batch| tables.apply(batch)).await,
         None => Ok(None),
     };
     let point = RestorePoint {
@@ -79,23 +79,40 @@ async fn at_end(
     };
     if last == Some(point) {
         let mut changes = Tables::default();
-        if read_tail(&mut changes).await?.is_none() && changes.is_empty() {
+        if read_tail(&mut tail.clone(), &mut changes).await?.is_none() && changes.is_empty() {
             return Ok(Some(Newest::Restored));
         }
     }
-    let mut tables = Tables::of_moment(store, &end.moment, RetryPolicy::default()).await?;
-    let gap = read_tail(&mut tables).await?;
+    let mut tables = Tables::of_moment(store, &end.moment, RetryPolicy::default()).await;
+    let base = planner.base_only(&end, &goal);
+    // The planner reads only the segments at both ends.
+    if let Err(RestoreError::JournalDamaged { .. }) = tables
+        && let Some(after_base) = Tail::at(&base.cursor, first)
+    {
+        tail = Some(after_base);
+        tables = Tables::of_moment(store, &base.moment, RetryPolicy::default()).await;
+    }
+    let mut tables = tables?;
+    let own_gap = read_tail(&mut tail, &mut tables).await?;
+    let tail = tail.filter(|_| own_gap.is_some());
+    *gap = gap.take().or(own_gap);
     let internal = |error: skep_state::StateError| RestoreError::Internal(error.to_string());
     let head = identity::head(&tables).map_err(internal)?;
     let kept = timeline.kept_identity.as_ref();
+    // Behind a gap, the head would not show that the gap had the replacement.
     if head.is_replacing || kept.is_some_and(|id| *id != head.restore_id) {
         return Ok(None);
     }
+    if let Some(mut tail) = tail {
+        let mut apply = |batch: &[u8]| tables.apply(batch);
+        tail.salvage(&**store, &mut apply).await?;
+    }
+    let head = identity::head(&tables).map_err(internal)?;
     Ok(Some(match head.version {
         0 => Newest::Restored,
         _ => Newest::Snapshot {
             snapshot: identity::load(&tables).map_err(internal)?.encode(),
-            gap,
+            gap: gap.take(),
         },
     }))
 }

@@ -341,17 +341,27 @@ impl StandbyData {
     }
 
     /// The identity with the changes behind a gap in the archive, if there is a gap and the store
-    /// answers. Following stops there, since the gap may close.
+    /// answers in time. Following stops there, since the gap may close.
     async fn salvage_identity(&self) -> Option<Tables> {
         if !self.identity.served.lock().is_at_gap {
             return None;
         }
         let served = identity::head(&*self.newest_tables()?).ok()?;
         let Followed { tail, mut tables } = self.identity.reader.lock().await.at.clone()?;
+        // Otherwise the gap may have the replacement by a kept identity.
+        let mut tail = tail.filter(|_| identity::head(&tables).ok() == Some(served))?;
         let mut apply = |batch: &[u8]| tables.apply(batch);
-        tail?.salvage(&*self.store, &mut apply).await.ok()??;
-        let head = identity::head(&tables).ok()?;
-        (!head.is_replacing && head.restore_id == served.restore_id).then_some(tables)
+        let salvage = async {
+            while tail.salvage(&*self.store, &mut apply).await.is_err() {
+                sleep(IDENTITY_POLL).await;
+            }
+        };
+        if timeout(SALVAGE_TIMEOUT, salvage).await.is_err() {
+            warn!(
+                "the changes of users and rights behind a gap in the log archive cannot be read in time; repeat recent revocations"
+            );
+        }
+        Some(tables)
     }
 
     /// Leaves the newest identity to the primary of a timeline that keeps it.
@@ -361,8 +371,7 @@ impl StandbyData {
         if id.is_some() && timeline.number > 0 {
             // The copy of any member may be the one that is applied.
             self.refresh_identity().await.map_err(internal)?;
-            let salvage = timeout(SALVAGE_TIMEOUT, Box::pin(self.salvage_identity()));
-            salvaged = salvage.await.ok().flatten().map(Arc::new);
+            salvaged = Box::pin(self.salvage_identity()).await.map(Arc::new);
         }
         let tables = salvaged.or_else(|| self.newest_tables());
         self.blocking(move |data| match id.zip(tables) {

@@ -149,6 +149,7 @@ impl Feeding {
             };
             // A replica that is new or was away gets a snapshot as a matter of course.
             if self.is_overtaken() || self.shown.has_replacement() {
+                anew &= !self.shown.has_replacement();
                 self.shown.set(None);
                 continue;
             }

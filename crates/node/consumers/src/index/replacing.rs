@@ -64,11 +64,11 @@ impl Feeding {
         }
         match self.rebuild(begin) {
             Ok(()) => {
-                self.take_rebuilt()?;
-                return self.stored()?.map(Some).ok_or_else(|| Fault {
-                    reason: "the log no longer continues the rebuilt index".to_owned(),
-                    begins_anew: false,
-                });
+                let overtaken = || wait("the log no longer continues the rebuilt index".to_owned());
+                return self
+                    .take_rebuilt()?
+                    .then_some(Some(begin))
+                    .ok_or_else(overtaken);
             }
             Err(NotGiven::None) => {}
             Err(_) if Bug::OutageCostsHistory.is_planted() => return Ok(None),
@@ -128,21 +128,23 @@ impl Feeding {
         // Set first: a record that makes the index panic would do so again.
         *self.archive_asked.lock() = Some(Instant::now());
         let stops_within = |time| self.backlog.feed.stops_within(time);
-        let made = archive.rebuild(begin, &rebuilt, false, &stops_within);
+        let made = archive.rebuild(&|| Some(begin), &rebuilt, &[], &stops_within);
         *self.archive_asked.lock() = (made == Err(NotGiven::None)).then(Instant::now);
         made
     }
 
-    /// Begins with the index from the backup store, if there is one.
+    /// Begins with the index from the backup store, if there is one that the log continues.
     pub(super) fn take_rebuilt(&self) -> Result<bool, Fault> {
-        let rebuilt = self.directory.with_extension(REBUILT);
-        let is_taken = rebuilt.exists() && given::take(&rebuilt, &self.directory, &self.position)?;
-        if is_taken {
-            info!(
-                partition = self.partition.0,
-                "the index was rebuilt from a backup and the log archive"
-            );
+        let (rebuilt, kept) = (self.directory.with_extension(REBUILT), self.kept()?);
+        if given::progress(&rebuilt)?.is_none_or(|it| !kept.contains(&it.next)) {
+            given::remove(&rebuilt)?;
+            return Ok(false);
         }
-        Ok(is_taken)
+        given::take(&rebuilt, &self.directory, &self.position)?;
+        info!(
+            partition = self.partition.0,
+            "the index was rebuilt from a backup and the log archive"
+        );
+        Ok(true)
     }
 }

@@ -136,7 +136,8 @@ impl Restoring {
     fn run(&self, index: &Index, shown: &Shown, runtime: &Runtime, stop: &Cancel) {
         let (partition, staging) = (self.partition.0, self.directory.with_extension(RESTORING));
         let mut backoff = Backoff::new(RETRY_MIN, SEARCH_PAUSE_MAX);
-        let mut next_rebuild = Instant::now();
+        let (mut next_rebuild, mut failures) =
+            (Instant::now(), Backoff::new(RETRY_MAX, REBUILD_PAUSE));
         loop {
             let Some(attempt) = complete(runtime, stop, self.attempt(index, shown, &staging))
             else {
@@ -170,12 +171,12 @@ impl Restoring {
             warn!(partition, reason = %obstacle, again_in = ?pause, "some history cannot be restored");
             shown.set_restore_failure(Some((obstacle.to_string(), is_missing)));
             if is_missing && next_rebuild <= Instant::now() {
-                match self.rebuild(shown, runtime, stop) {
+                match self.rebuild(index, shown, runtime, stop) {
                     Ok(()) => return,
                     Err(NotGiven::None) => next_rebuild = Instant::now() + REBUILD_PAUSE,
                     Err(NotGiven::Failed(reason)) => {
                         warn!(partition, reason, "the index cannot be rebuilt yet");
-                        pause = pause.min(RETRY_MAX);
+                        next_rebuild = Instant::now() + failures.advance();
                     }
                 }
             }
@@ -217,18 +218,23 @@ impl Restoring {
     }
 
     /// Has the index replaced by a complete one from the backup store. It serves searches meanwhile.
-    fn rebuild(&self, shown: &Shown, runtime: &Runtime, stop: &Cancel) -> Result<(), NotGiven> {
+    fn rebuild(
+        &self,
+        index: &Index,
+        shown: &Shown,
+        runtime: &Runtime,
+        stop: &Cancel,
+    ) -> Result<(), NotGiven> {
         let archive = self.archive.as_ref().ok_or(NotGiven::None)?;
         let failed = |error: std::io::Error| NotGiven::Failed(error.to_string());
-        let written = PositionFile::open(&self.position).map_err(failed)?;
-        let progress = written.progress().ok_or(NotGiven::None)?;
+        let written = || PositionFile::open(&self.position).ok()?.progress();
         let rebuilt = self.directory.with_extension(REBUILT);
         remove(&rebuilt).map_err(failed)?;
         let stops_within = |time| {
             let pause = async { tokio::time::sleep(time).await };
             stop.is_cancelled() || complete(runtime, stop, pause).is_none()
         };
-        archive.rebuild(progress, &rebuilt, true, &stops_within)?;
+        archive.rebuild(&written, &rebuilt, &index.pending(), &stops_within)?;
         shown.set_replacement(true);
         self.backlog.request_flush();
         Ok(())

@@ -50,6 +50,8 @@ pub struct AuditReader {
     /// The rows once the index is complete, and the key of the last one that was read.
     rows: Option<(Changes, i64)>,
     rebuild: Option<Rebuild>,
+    /// Whether the kept index was read. The store then only adds what that may have given up.
+    has_read_kept: bool,
 }
 
 impl AuditReader {
@@ -72,6 +74,7 @@ impl AuditReader {
             present: present.ok_or_else(incomplete)?,
             rows: None,
             rebuild: None,
+            has_read_kept: false,
         })
     }
 
@@ -96,14 +99,16 @@ impl AuditReader {
                 Ok(Some(entries)) => Ok(Read::Entries(entries)),
                 // The store may have the entries that it lacks.
                 Ok(None) if rebuild.is_of_kept() && rebuild.lacks_history() => {
-                    self.rows = None;
+                    (self.rows, self.has_read_kept) = (None, true);
                     rebuild.reject("the kept index lacks history".to_owned());
                     Ok(Read::Entries(Vec::new()))
                 }
-                Ok(None) if rebuild.skipped() > work.after => Ok(Read::Lost(
-                    "neither its log archive nor a backup with an index has all of its work"
-                        .to_owned(),
-                )),
+                Ok(None) if rebuild.skipped() > work.after && !self.has_read_kept => {
+                    Ok(Read::Lost(
+                        "neither its log archive nor a backup with an index has all of its work"
+                            .to_owned(),
+                    ))
+                }
                 Ok(None) => Ok(Read::End),
                 // Either index may be the damaged one, and the running one repairs itself.
                 Err(error) if error.is_loss() && rows.is_audit_log_damaged(*cursor) => {
@@ -118,6 +123,7 @@ impl AuditReader {
             Advance::Working | Advance::Waiting => {}
             // Merged entries keep their keys, which may be lower than any of the abandoned work.
             Advance::Ready(rows) => self.rows = Some((rows, 0)),
+            Advance::Impossible(_) if self.has_read_kept => return Ok(Read::End),
             Advance::Impossible(reason) => return Ok(Read::Lost(reason)),
         }
         Ok(Read::Entries(Vec::new()))

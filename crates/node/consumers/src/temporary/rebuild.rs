@@ -52,6 +52,8 @@ pub struct Rebuild {
     skips_gaps: bool,
     /// The last position of those.
     skipped: Position,
+    /// Files that the store is known to have lost.
+    avoided: Vec<String>,
 }
 
 impl Rebuild {
@@ -95,6 +97,7 @@ impl Rebuild {
             kept: None,
             skips_gaps: false,
             skipped: Position::NONE,
+            avoided: Vec::new(),
         };
         rebuild.exported(after);
         Ok(rebuild)
@@ -107,6 +110,11 @@ impl Rebuild {
             self.bases.push_front((kept.position, None));
         }
         (self.skips_gaps, self.kept) = (true, kept);
+    }
+
+    /// Passes over the backups that have one of these files, without a download.
+    pub(super) fn avoid(&mut self, files: &[String]) {
+        self.avoided = files.to_vec();
     }
 
     /// The last position that a salvage has found missing.
@@ -206,7 +214,12 @@ impl Rebuild {
                 linked.transpose()?
             }
             (Stage::Choosing, Some(&(position, Some(backup)))) => {
-                if let Some(stored) = stored_index(context, backup, position)? {
+                let is_usable = |it: &StoredIndex| {
+                    it.files
+                        .iter()
+                        .all(|file| !self.avoided.contains(&file.name))
+                };
+                if let Some(stored) = stored_index(context, backup, position)?.filter(is_usable) {
                     self.stage = Stage::Downloading(Download::start(context, stored)?);
                 } else {
                     self.bases.pop_front();

@@ -31,9 +31,9 @@ pub fn archived_index(
 impl ArchivedIndex for Context {
     fn rebuild(
         &self,
-        progress: Progress,
+        latest: &dyn Fn() -> Option<Progress>,
         to: &Path,
-        must_be_complete: bool,
+        missing: &[String],
         stops_within: &dyn Fn(Duration) -> bool,
     ) -> Result<(), NotGiven> {
         if !self.lineage.is_admitted().map_err(NotGiven::Failed)? {
@@ -52,19 +52,31 @@ impl ArchivedIndex for Context {
         let may_be_added = self.lineage.may_be_added()
             || is_restored && self.lineage.partition != DEPLOYMENT_PARTITION;
         let first = Position(i64::from(!may_be_added));
+        let mut progress = latest().ok_or(NotGiven::None)?;
         let (target, bases) = (progress.position, first..=progress.position);
         let mut rebuild =
             Rebuild::plan(self, target, bases, retention).map_err(NotGiven::Failed)?;
+        rebuild.avoid(missing);
         let mut pause = Duration::ZERO;
         while !stops_within(pause) {
-            pause = match rebuild.advance(self, target).map_err(NotGiven::Failed)? {
+            pause = match rebuild
+                .advance(self, progress.position)
+                .map_err(NotGiven::Failed)?
+            {
                 Advance::Working => Duration::ZERO,
                 Advance::Waiting => POLL_INTERVAL,
-                Advance::Ready(_) if must_be_complete && rebuild.lacks_history() => {
+                Advance::Ready(_) if !missing.is_empty() && rebuild.lacks_history() => {
                     rebuild.reject("its index lacks history".to_owned());
                     Duration::ZERO
                 }
-                Advance::Ready(_) => return rebuild.keep(progress, to).map_err(NotGiven::Failed),
+                // The log is kept only from where the running index has got to.
+                Advance::Ready(_) => match latest().filter(|now| now.next > progress.next) {
+                    Some(now) => {
+                        progress = now;
+                        Duration::ZERO
+                    }
+                    None => return rebuild.keep(progress, to).map_err(NotGiven::Failed),
+                },
                 Advance::Impossible(reason) => {
                     let partition = self.lineage.partition.0;
                     warn!(partition, reason, "the backup store cannot give the index");

@@ -218,16 +218,18 @@ fn offline_restore_keeps_a_revocation_behind_a_gap_in_the_archive() {
     let mut place = Place::new(1);
     place.use_backup_defaults();
     secure(&mut place);
-    let broker = place.start();
     let (root, ann) = (User(&place, "root", "first"), User(&place, "ann", "old"));
-    root.signs_in();
-    root.does(&["identity user create ann < old", "backup take 1 --wait"]);
-    assert_eq!(broker.stop(), Some(0));
-    let damaged = backup_files(&place, "journal");
-    let broker = place.start();
-    root.signs_in();
-    root.does(&["identity user delete ann"]);
-    assert_eq!(broker.stop(), Some(0));
+    let run = |lines: &[&str]| {
+        let broker = place.start();
+        root.signs_in();
+        root.does(lines);
+        assert_eq!(broker.stop(), Some(0));
+        backup_files(&place, "journal")
+    };
+    let intact = run(&["identity user create ann < old", "backup take 1 --wait"]);
+    let mut damaged = run(&["identity tenant create lost"]);
+    damaged.retain(|segment| !intact.contains(segment));
+    run(&["identity user delete ann"]);
     for segment in damaged {
         std::fs::write(segment, "damaged").unwrap();
     }

@@ -204,20 +204,21 @@ fn a_segment_that_no_backup_has_is_rebuilt_from_the_log_archive() {
     let offset = json!({ "offsetMilli": 120_000 }).to_string();
     assert_eq!(place.ask("POST", "/actuator/clock/add", &offset).0, 200);
     start(port, 5);
-    place.take_backup(1);
+    // More of them share the segment than are ever downloaded.
+    (1..=4).for_each(|id| place.take_backup(id));
     assert_eq!(broker.stop(), Some(0));
     let chunks = backup_files(&place, "chunks").into_iter();
     let largest = chunks.max_by_key(|it| it.metadata().unwrap().len());
     std::fs::remove_file(largest.unwrap()).unwrap();
 
     place.lose_data();
-    let told = place.skep(&["restore", "offline", "--backupId=1"]);
+    let told = place.skep(&["restore", "offline", "--backupId=4"]);
     assert!(told.contains("while it runs"), "{told}");
     let mut broker = place.start();
     broker.line("the index was rebuilt from a backup and the log archive");
     await_health(&place, "HISTORY_", false);
     await_all_ended(port);
-    place.take_backup(2);
+    place.take_backup(5);
 }
 
 fn await_all_ended(port: u16) {
