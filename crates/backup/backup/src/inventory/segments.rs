@@ -30,6 +30,12 @@ impl StoredIndex {
         })
     }
 
+    /// Whether it has a file with the content of this segment.
+    pub fn has_segment(&self, name: &str) -> bool {
+        let mut files = self.files.iter();
+        files.any(|file| identity(&file.name) == identity(name))
+    }
+
     /// Some of the files.
     #[must_use]
     pub fn select(&self, is_wanted: impl Fn(&StoredFile, &[StoredChunk]) -> bool) -> StoredIndex {

@@ -52,7 +52,7 @@ pub struct Rebuild {
     skips_gaps: bool,
     /// The last position of those.
     skipped: Position,
-    /// Files that the store is known to have lost.
+    /// Segments that the store is known to have lost.
     avoided: Vec<String>,
 }
 
@@ -112,9 +112,9 @@ impl Rebuild {
         (self.skips_gaps, self.kept) = (true, kept);
     }
 
-    /// Passes over the backups that have one of these files, without a download.
-    pub(super) fn avoid(&mut self, files: &[String]) {
-        self.avoided = files.to_vec();
+    /// Passes over the backups that have one of these segments, without a download.
+    pub(super) fn avoid(&mut self, segments: &[String]) {
+        self.avoided = segments.to_vec();
     }
 
     /// The last position that a salvage has found missing.
@@ -214,11 +214,8 @@ impl Rebuild {
                 linked.transpose()?
             }
             (Stage::Choosing, Some(&(position, Some(backup)))) => {
-                let is_usable = |it: &StoredIndex| {
-                    it.files
-                        .iter()
-                        .all(|file| !self.avoided.contains(&file.name))
-                };
+                let is_usable =
+                    |it: &StoredIndex| !self.avoided.iter().any(|name| it.has_segment(name));
                 if let Some(stored) = stored_index(context, backup, position)?.filter(is_usable) {
                     self.stage = Stage::Downloading(Download::start(context, stored)?);
                 } else {

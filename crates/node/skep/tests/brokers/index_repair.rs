@@ -215,9 +215,9 @@ fn a_segment_that_no_backup_has_is_rebuilt_from_the_log_archive() {
     let told = place.skep(&["restore", "offline", "--backupId=4"]);
     assert!(told.contains("while it runs"), "{told}");
     let mut broker = place.start();
-    broker.line("the index was rebuilt from a backup and the log archive");
-    await_health(&place, "HISTORY_", false);
     await_all_ended(port);
+    await_health(&place, "HISTORY_", false);
+    broker.line("the index was rebuilt from a backup and the log archive");
     place.take_backup(5);
 }
 
