@@ -194,7 +194,7 @@ function ofWaits(text: string): Guess[] {
       filter: { jobType: part },
       hit: (item) => ({
         title: item.jobType ?? "",
-        about: `${item.waiting} waiting${item.isUnattended ? " · no worker" : ""}`,
+        about: `${item.waiting} waiting${item.pause ? " · paused" : ""}${item.isUnattended ? " · no worker" : ""}`,
         address: list("workers", { type: item.jobType ?? "" }),
       }),
       all: list("workers", { q: text }),

@@ -10,8 +10,8 @@ use skep_admin::Admin;
 use crate::permissions::Rule;
 use crate::responses::nothing;
 use crate::{
-    backups, changes, clock, cluster, exporters, exporting, health, in_place, members, purge,
-    scaling, standby,
+    backups, changes, clock, cluster, exporters, exporting, health, in_place, members, partitions,
+    purge, scaling, standby,
 };
 
 /// An endpoint, which operators expose or not.
@@ -287,6 +287,27 @@ pub(crate) const ROUTES: &[Route] = &[
         endpoint: Endpoint::Partitions,
         is_forwarded: false,
         methods: || get(health::partitions),
+    },
+    Route {
+        path: "/actuator/partitions/{operation}",
+        rule: Rule::System,
+        endpoint: Endpoint::Partitions,
+        is_forwarded: true,
+        methods: || post(partitions::change),
+    },
+    Route {
+        path: "/actuator/banning/{key}",
+        rule: Rule::System,
+        endpoint: Endpoint::Partitions,
+        is_forwarded: true,
+        methods: || any(partitions::refuse_banning),
+    },
+    Route {
+        path: "/actuator/flowControl",
+        rule: Rule::System,
+        endpoint: Endpoint::Partitions,
+        is_forwarded: true,
+        methods: || any(partitions::refuse_flow_control),
     },
     Route {
         path: "/actuator/cluster",

@@ -24,6 +24,7 @@ mod link;
 mod loggers;
 mod members;
 mod node;
+mod partitions;
 mod permissions;
 mod purge;
 mod query;

@@ -177,8 +177,12 @@ fn of_process(exposure: &Exposure, node: Arc<dyn Node>, loggers: Arc<dyn Loggers
     if exposure.has(Endpoint::JobStreams) {
         let node = Arc::clone(&node);
         let list = axum::routing::get(async move || axum::Json(node.job_streams()));
+        let refuse = axum::routing::any(crate::partitions::refuse_client_streams);
         router = router.merge(limited(
-            Router::new().route("/actuator/jobstreams/remote", list),
+            Router::new()
+                .route("/actuator/jobstreams/remote", list)
+                .route("/actuator/jobstreams/client", refuse.clone())
+                .route("/actuator/jobstreams", refuse),
         ));
     }
     if exposure.has(Endpoint::Health) {

@@ -32,6 +32,7 @@ mod global_listeners;
 mod identity;
 mod incomplete;
 mod instances;
+mod job_pauses;
 mod jobs;
 mod joins;
 mod live;

@@ -14,8 +14,8 @@ use crate::search;
 use crate::{
     activation, ad_hoc, agents, backup_checks, backup_history, backups, batches, brokers, clock,
     cluster, cluster_backups, cluster_state, cluster_variables, conditionals, decisions, documents,
-    elements, expressions, global_listeners, identity, instances, jobs, joins, live, messages,
-    modification, openapi, rebalance, recovery, resources, restoration, restoration_jobs,
+    elements, expressions, global_listeners, identity, instances, job_pauses, jobs, joins, live,
+    messages, modification, openapi, rebalance, recovery, resources, restoration, restoration_jobs,
     retry_backoffs, secrets, skipped_workers, standby, timers, usage, user_tasks, whole_cluster,
 };
 
@@ -29,6 +29,7 @@ pub fn table() -> &'static [Route] {
         routes.extend(recovery::routes());
         routes.extend(timers::routes());
         routes.extend(retry_backoffs::routes());
+        routes.extend(job_pauses::routes());
         routes.sort_by_key(|route| (route.path, route.method.to_string()));
         routes
     });

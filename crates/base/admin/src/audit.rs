@@ -120,6 +120,8 @@ fn describe(request: &Request) -> Option<(&'static str, &'static str, String)> {
             let options = [(it.restore_identity, "identity"), (it.restore_erased, "erased data")];
             ("RESTORE", "UPDATE", with(target(&it.target), &options))
         }
+        R::ChangeProcessing(it) if it.is_paused => ("PAUSE_PROCESSING", "SUSPEND", text("All partitions")),
+        R::ChangeProcessing(_) => ("RESUME_PROCESSING", "RESUME", text("All partitions")),
         R::CancelRestore(_) => ("CANCEL_RESTORE", "CANCEL", text("The running restore")),
         R::DiscardPrevious(it) => ("DISCARD_PREVIOUS", "DELETE", format!("The data from before the restore {}", it.restore_id)),
         R::StartInstanceRestoration(it) if it.selection.mode == Mode::Restore => {

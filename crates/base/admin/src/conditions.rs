@@ -102,6 +102,8 @@ kinds! {
         "Check the disks of that partition's replicas, and the network between them. A quorum must sync each entry.";
     DiskFull, "DISK_FULL", Critical,
         "Enlarge the volume, or complete, cancel or delete work. Check whether an exporter or the log archive holds the log.";
+    ProcessingPaused, "PROCESSING_PAUSED", Warning,
+        "To resume it, send POST /actuator/partitions/resumeProcessing to any broker.";
     NetworkSlow, "NETWORK_SLOW", Warning,
         "Check the network, and the brokers' CPU limits.";
     ClockOffset, "CLOCK_OFFSET", Critical,
@@ -145,7 +147,7 @@ kinds! {
         "Find them with 'skep incidents', and correct the model or the variables.",
         run "skep incidents";
     JobsWaiting, "JOBS_WAITING", Notice,
-        "Start workers for that type, or check their permissions and tenants.";
+        "Start workers for that type, or check their permissions and tenants. 'skep workers' shows whether the type is paused.";
     ExporterFailing, "EXPORTER_FAILING", Notice,
         "Check the sink; 'skep exporters' has the details.",
         run "skep exporters";

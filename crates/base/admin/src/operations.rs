@@ -263,6 +263,11 @@ operations! {
     Write rebalance(Rebalance {}) -> ();
     /// Pauses or resumes exporting on all brokers. This persists over restarts.
     Write change_exporting(ChangeExporting { change: brokers::ExportingChange }) -> ();
+    /// Pauses or resumes processing on all brokers. This persists over restarts.
+    Write change_processing(ChangeProcessing {
+        /// Whether it is to be paused.
+        is_paused: bool
+    }) -> ();
     /// Lists the exporters of the cluster, with their progress.
     Read list_exporters(ListExporters {}) -> Vec<exporters::ExporterReport>;
     /// Changes an exporter on all brokers. This persists over restarts.

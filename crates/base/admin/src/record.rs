@@ -121,6 +121,9 @@ pub struct Timeline {
 pub struct Switches {
     /// Whether exporting is paused.
     pub exporting: ExportingSwitch,
+    /// Whether processing is paused, from feature level 6.
+    #[serde(skip_serializing_if = "Switch::is_unset")]
+    pub processing: Switch<ProcessingPhase>,
     /// The directives for single exporters.
     pub exporters: Directives,
     /// How databases know a cluster that began as a single broker.
@@ -141,13 +144,33 @@ pub struct ExportOrigin {
 /// The latest pause or resumption. Of two values, the greater is the later.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct ExportingSwitch {
+pub struct Switch<Phase> {
     /// The last change that had a quorum.
     pub change_id: u64,
     /// The number of changes without a quorum since then.
     pub unconfirmed_changes: u64,
     /// The result.
-    pub phase: ExportingPhase,
+    pub phase: Phase,
+}
+
+impl<Phase> Switch<Phase> {
+    const fn is_unset(&self) -> bool {
+        self.change_id == 0 && self.unconfirmed_changes == 0
+    }
+}
+
+/// The switch of exporting.
+pub type ExportingSwitch = Switch<ExportingPhase>;
+
+/// Whether the leaders process commands and timers.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum ProcessingPhase {
+    /// They do.
+    #[default]
+    Processing,
+    /// They do not.
+    Paused,
 }
 
 /// Whether records are exported.

@@ -14,12 +14,13 @@ use crate::members::MemberStatus;
 use crate::{RecoveryStatus, Reply, RequestError};
 
 /// The conditions under which a leader takes no commands.
-const OF_LEADERS: [Kind; 2] = [Kind::CommitsStalled, Kind::DiskFull];
+const OF_LEADERS: [Kind; 3] = [Kind::CommitsStalled, Kind::DiskFull, Kind::ProcessingPaused];
 /// Among conditions of one severity, these are the causes of the others.
-const ROOT_CAUSES: [Kind; 4] = [
+const ROOT_CAUSES: [Kind; 5] = [
     Kind::Isolated,
     Kind::NoLeader,
     Kind::Fork,
+    Kind::ProcessingPaused,
     Kind::BrokerUnreachable,
 ];
 /// The command for a cause that has none of its own.

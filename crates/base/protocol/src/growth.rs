@@ -52,6 +52,7 @@ impl Intent {
                 | Intent::GlobalListener(_)
                 | Intent::GlobalListenerBatch(_)
                 | Intent::RetryBackoff(_)
+                | Intent::JobPause(_)
                 | Intent::Settings(_)
                 | Intent::Clock(_)
                 | Intent::Purge(PurgeIntent::Purge)

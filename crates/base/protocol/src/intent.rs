@@ -387,6 +387,10 @@ intents! {
     RetryBackoff = 251, "RETRY_BACKOFF", RetryBackoffIntent {
         Update = 0 "UPDATE" command, Updated = 1 "UPDATED" event, Delete = 2 "DELETE" command, Deleted = 3 "DELETED" event,
     }
+    /// The pause of a job type. Zeebe has no such value type.
+    JobPause = 244, "JOB_PAUSE", JobPauseIntent {
+        Pause = 0 "PAUSE" command, Paused = 1 "PAUSED" event, Resume = 2 "RESUME" command, Resumed = 3 "RESUMED" event,
+    }
     /// The addition of partitions. Zeebe's number for it is that of PURGE here, and its steps differ.
     Scale = 249, "SCALE", ScaleIntent {
         ScaleUp = 0 "SCALE_UP" command, ScalingUp = 1 "SCALING_UP" event, ScaledUp = 2 "SCALED_UP" event,

@@ -19,6 +19,7 @@ const fn feature_of_intent(intent: Intent) -> Option<Feature> {
     match intent.value_type() {
         ValueType::Settings => Some(Feature::RecordedSettings),
         ValueType::Facts => Some(Feature::Facts),
+        ValueType::JobPause => Some(Feature::Pauses),
         _ => None,
     }
 }

@@ -569,6 +569,7 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
         Of::VariableDocument(_) => to::variable_document::process(p, command),
         Of::Timer(_) => to::timer::process(p, command),
         Of::TimerUpdate(_) => to::timer_update::process(p, command),
+        Of::JobPause(_) => to::job_pause::process(p, command),
         Of::RetryBackoff(_) => to::retry_backoff::process(p, command),
         Of::Deployment(_) => to::deployment::process(p, command),
         Of::AgentInstance(_) => to::agent_instance::process(p, command),

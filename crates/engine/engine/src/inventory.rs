@@ -36,6 +36,7 @@ const TABLES: &[u8] = &[
     prefix::PLAIN_RESOURCES,
     prefix::CLUSTER_VARIABLES,
     prefix::RETRY_BACKOFFS,
+    prefix::JOB_PAUSES,
     prefix::MESSAGE_START_EVENTS,
     prefix::GLOBAL_LISTENERS,
     prefix::ELEMENT_INSTANCES,
@@ -76,6 +77,7 @@ impl Inventory {
     pub fn of_waits() -> Inventory {
         Inventory::of(&[
             prefix::RETRY_BACKOFFS,
+            prefix::JOB_PAUSES,
             prefix::JOBS,
             prefix::INCIDENTS,
             prefix::TIMERS,
@@ -190,6 +192,7 @@ impl Inventory {
             prefix::TIMERS => instances::timer(entry, records),
             prefix::MESSAGES => messages::buffered(state, entry, records),
             prefix::RETRY_BACKOFFS => definitions::retry_backoff(entry, records),
+            prefix::JOB_PAUSES => definitions::job_pause(entry, records),
             prefix::BATCH_OPERATIONS => batches::operation(state, entry, records),
             prefix::BATCH_OPERATION_ITEMS => batches::item(state, entry, records),
             table => unreachable!("table {table} is not part of the inventory"),

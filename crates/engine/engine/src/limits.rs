@@ -292,6 +292,9 @@ pub const KEYS_SKIPPED_AFTER_LOSS: u64 = 1 << 28;
 /// Retry back-off policies of a tenant: the list of job types reads all of them.
 pub const RETRY_BACKOFFS_MAX: usize = 1_000;
 
+/// Paused job types of a tenant, and of all tenants. Every leader has them in memory.
+pub const JOB_PAUSES_MAX: usize = 1_000;
+
 /// The greatest multiplier of such a policy. A greater one is probably meant as a delay.
 pub const RETRY_MULTIPLIER_MAX: f64 = 100.0;
 

@@ -21,6 +21,8 @@ pub struct Outcome {
     pub acknowledgements: Vec<(PartitionId, u64)>,
     /// The jobs that have become available, each group once. It may have had available jobs before.
     pub jobs_available: Vec<JobGroup>,
+    /// Whether a pause has ended, so that any waiting job may have become available.
+    pub resumes_jobs: bool,
     /// Positions of the follow-up commands that did not fit. Each has to be evaluated as an input
     /// of its own, in this order.
     pub continuations: Vec<Position>,

@@ -48,6 +48,8 @@ pub(crate) struct Remembered {
     pub directory: Option<skep_identity::Directory>,
     /// The listeners of all user tasks, in the order in which they run, once they were needed.
     pub global_listeners: Option<Arc<[values::GlobalListener]>>,
+    /// The tenants of each paused job type, once they were needed.
+    pub job_pauses: Option<BTreeMap<String, skep_protocol::access::IdSet>>,
     /// The ids of groups by name, with the version of the directory that has them.
     pub group_ids: (values::IdentityHead, BTreeMap<String, Vec<String>>),
     /// Parsed values of large variables.

@@ -153,6 +153,7 @@ fn of_tenants(entity: Entity, tenants: &IdSet) -> Condition {
     Condition::Any(match entity {
         Entity::GlobalTaskListener => return Condition::everything(),
         Entity::ClusterVariable => vec![own, Condition::is("scope", "GLOBAL")],
+        Entity::RetryBackoff => vec![own, Condition::is(TENANT, IdSet::WILDCARD)],
         Entity::BatchOperationItem => vec![own, of_default(TENANT)],
         // Its filter and its counts reveal something about each of its tenants.
         Entity::BatchOperation => vec![

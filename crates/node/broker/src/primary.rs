@@ -50,7 +50,7 @@ pub fn open(
         Ok(ownership) => Standing::Owner(Arc::new(ownership)),
         Err(error) => Standing::Misfit(error.to_string()),
     };
-    let register = open_register(config, data, &standing, &nodes, exporters)
+    let register = open_register(config, data, &standing, &nodes, (exporters, &resources))
         .map_err(BrokerError::system("read the state of exporters"))?;
     let transfers = Arc::new(Transfers::new(metrics.transfers.clone(), Executor::Threads));
     let participation = Participation::default();

@@ -29,6 +29,8 @@ use skep_system::shutdown::unless;
 use tokio::sync::Mutex;
 use tracing::info;
 
+use crate::record::set_switch;
+
 /// How often a broker looks for finished replays.
 const SYNC_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -100,14 +102,7 @@ impl ExporterControl {
             ExportingChange::SoftPause => ExportingPhase::SoftPaused,
             ExportingChange::Resume => ExportingPhase::Exporting,
         };
-        let changed = self
-            .register
-            .set_exporting(phase, now_ms(), time_limit)
-            .await;
-        changed.map_err(|error| RequestError::Failed(format!(
-            "The change is in effect on broker {} and spreads from there, but {error}. Then repeat the request",
-            self.config.node_id
-        )))
+        set_switch((&self.register, self.config.node_id), phase, time_limit).await
     }
 
     /// This broker's exporters, with the partitions that it leads.

@@ -34,6 +34,7 @@ impl IdentityGate {
             Intent::Identity(intent) => intent != IdentityIntent::Replace,
             Intent::Deployment(_)
             | Intent::HistoryDeletion(_)
+            | Intent::JobPause(_)
             | Intent::Document(DocumentIntent::Delete) => true,
             _ => false,
         }

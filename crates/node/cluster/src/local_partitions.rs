@@ -497,6 +497,11 @@ fn refused(partition: PartitionId, refusal: &Refusal) -> BrokerError {
         Refusal::Fenced => BrokerError::NotActive {
             message: FENCED.to_owned(),
         },
+        Refusal::Paused => BrokerError::NotActive {
+            message: format!(
+                "Processing is paused for partition {partition}, and nothing was executed. An operator resumes it with POST /actuator/partitions/resumeProcessing"
+            ),
+        },
         Refusal::Busy => BrokerError::ResourceExhausted {
             message: BrokerError::OVERLOAD.to_owned(),
         },

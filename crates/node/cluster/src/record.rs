@@ -11,14 +11,17 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use skep_admin::{Ownership, Reply, RequestError};
+use skep_admin::record::ProcessingPhase;
+use skep_admin::{ChangeProcessing, Ownership, Reply, RequestError};
 use skep_config::{BrokerConfig, Layout};
 use skep_consumers::exporters::Exporters;
 use skep_data_dir::DataDir;
-use skep_protocol::{FeatureLevel, NodeId, PartitionId};
+use skep_partition::admission::NodeResources;
+use skep_protocol::{Feature, FeatureLevel, NodeId, PartitionId};
 use skep_record::limits::RETRY_PAUSE;
+use skep_record::switches::Phase;
 use skep_record::{ClusterRecord, Identity, RecordStatus, Register, Timeline};
-use skep_system::clock::process_nonce;
+use skep_system::clock::{now_ms, process_nonce};
 use skep_system::shutdown::unless;
 use skep_transport::STANDBY_INCARNATION;
 use tokio::time::sleep;
@@ -33,6 +36,7 @@ use crate::router::Router;
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 const NO_RECORD: &str = "This broker has no cluster record. It is created once a partition has a leader, and a broker with a new data directory gets it when a majority has admitted it";
+const NO_PAUSES: &str = "Processing can be paused from feature level 6. Finish the upgrade, or wait until a partition has a leader. Nothing was executed";
 const EXPORT_WAITS: &str = "exporters wait until this broker reaches a majority of the brokers, because exporting may have been paused while it was down. Start the others, or send POST /actuator/exporting/resume to this broker";
 
 /// A broker's use of the cluster record.
@@ -52,7 +56,7 @@ pub fn open_register(
     data: &DataDir,
     standing: &Standing,
     nodes: &Arc<Peers>,
-    exporters: &Arc<Exporters>,
+    (exporters, resources): (&Arc<Exporters>, &Arc<NodeResources>),
 ) -> io::Result<Arc<Register>> {
     let ownership = standing.ownership().cloned();
     let own = Identity {
@@ -65,12 +69,24 @@ pub fn open_register(
         ownership,
     };
     let stored = storage.load()?;
-    let host = Arc::new(BrokerHost::new(storage, nodes, exporters));
+    let host = Arc::new(BrokerHost::new(storage, nodes, exporters, resources));
     let register = Arc::new(Register::new(own, stored, host, process_nonce()));
     if let Some(record) = register.record() {
         exporters.set_cluster_id(&record.cluster_id);
     }
     Ok(register)
+}
+
+/// Sets a switch of the cluster, from the broker with this register and id.
+pub async fn set_switch(
+    (register, node): (&Register, u32),
+    phase: impl Phase,
+    time_limit: Duration,
+) -> Reply<()> {
+    let changed = register.set_switch(phase, now_ms(), time_limit);
+    changed.await.map_err(|error| RequestError::Failed(format!(
+        "The change is in effect on broker {node} and spreads from there, but {error}. Then repeat the request"
+    )))
 }
 
 impl RecordService {
@@ -97,6 +113,27 @@ impl RecordService {
     pub fn status(&self) -> Reply<RecordStatus> {
         let status = self.register.status();
         status.ok_or_else(|| RequestError::NotFound(NO_RECORD.to_owned()))
+    }
+
+    /// Pauses or resumes processing on all brokers.
+    pub async fn change_processing(
+        &self,
+        request: ChangeProcessing,
+        time_limit: Duration,
+    ) -> Reply<()> {
+        let phase = match request.is_paused {
+            true => ProcessingPhase::Paused,
+            false => ProcessingPhase::Processing,
+        };
+        if self.router.view.feature_level().supports(Feature::Pauses)
+            || self.register.switches().processing.phase == ProcessingPhase::Paused
+        {
+            return set_switch((&self.register, self.config.node_id), phase, time_limit).await;
+        }
+        match request.is_paused {
+            true => Err(RequestError::Conflict(NO_PAUSES.to_owned())),
+            false => Ok(()),
+        }
     }
 
     /// The layout for the backup store, unless it is changing, and a future for the next change.

@@ -123,7 +123,7 @@ pub enum Command {
     Incidents(Connected<Noun<incidents::Verb, incidents::ListArguments>>),
     /// List jobs, or work on them.
     Jobs(Connected<Noun<jobs::Verb, jobs::ListArguments>>),
-    /// Show the backlog and the workers of each job type.
+    /// Show the backlog and the workers of each job type, or pause one.
     Workers(Connected<Noun<workers::Verb, workers::ListArguments>>),
     /// List, set or remove the retry back-off of job types.
     Backoff(Connected<Noun<backoff::Verb, backoff::ListArguments>>),

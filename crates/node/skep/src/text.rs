@@ -53,6 +53,18 @@ pub fn is_blank(bytes: &[u8]) -> bool {
     skep_text::decode(bytes).is_ok_and(|text| text.trim().is_empty())
 }
 
+/// A name from a model or a variable, as a last argument that is safe to paste into a shell.
+pub fn argument(name: &str) -> String {
+    let separator = if name.starts_with('-') { "-- " } else { "" };
+    match name
+        .chars()
+        .all(|letter| letter.is_alphanumeric() || "-_.:/".contains(letter))
+    {
+        true => format!("{separator}{name}"),
+        false => format!("{separator}'{}'", name.replace('\'', r"'\''")),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,5 +1,7 @@
 //! `skep workers`: the backlog of each job type, and who polls for it.
 
+mod pause;
+
 use clap::{Args, Subcommand};
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -14,6 +16,8 @@ use crate::rest::view::{ShownArguments, View, age, short, show};
 use crate::rest::{Api, field, text_of};
 use crate::table::{add_tenants, table};
 
+pub use pause::resume_command;
+
 /// The search for job types.
 pub const JOB_TYPES: &str = "/job-types/search";
 
@@ -22,6 +26,11 @@ pub const JOB_TYPES: &str = "/job-types/search";
 pub enum Verb {
     /// Show the backlog and the workers of each job type, those without a worker first.
     List(ListArguments),
+    /// Give workers no more jobs of a type, until it is resumed.
+    #[command(after_help = "Example:\n  skep workers pause payment")]
+    Pause(pause::Scope),
+    /// End the pause of a job type.
+    Resume(pause::Scope),
 }
 
 /// `skep workers list`.
@@ -43,6 +52,8 @@ pub async fn run(target: &Target, noun: Noun<Verb, ListArguments>) -> Result<(),
     let (arguments, has_verb) = match noun.verb {
         None => (noun.default, false),
         Some(Verb::List(arguments)) => (arguments, true),
+        Some(Verb::Pause(scope)) => return scope.pause(target).await,
+        Some(Verb::Resume(scope)) => return scope.resume(target).await,
     };
     let api = Api::of_tenant(target, &arguments.tenant).await?;
     if !has_verb {
@@ -82,6 +93,11 @@ async fn list(api: &Api, arguments: &ListArguments) -> Result<(), Failure> {
         if rows.items.iter().any(|item| item["isUnattended"] == true) {
             more.push_str("\nNO WORKER: jobs wait and nobody polls. Start a worker, or check its job type, tenant and permissions.\n");
         }
+        let notes = pause::notes(&rows.items);
+        if !notes.is_empty() {
+            more.push('\n');
+            more.push_str(&notes);
+        }
         let mut view = View::list(rows, &head, |item| row(item, now), "There are no such jobs or workers.");
         view.text.push_str(&more);
         Ok(view)
@@ -96,6 +112,7 @@ fn pollers(job_type: &Value) -> impl Iterator<Item = &Value> {
 fn row(item: &Value, now: Timestamp) -> Vec<String> {
     let names = Vec::from_iter(pollers(item).map(|poller| text_of(poller, "worker")));
     let workers = match &names[..] {
+        _ if item["pause"].is_object() => "PAUSED".to_owned(),
         _ if item["isUnattended"] == true => "NO WORKER".to_owned(),
         [] => "-".to_owned(),
         [one] => short(one),

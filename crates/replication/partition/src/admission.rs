@@ -15,7 +15,7 @@ mod throttle;
 pub(crate) mod turns;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use antidote::{Mutex, MutexGuard};
@@ -46,6 +46,7 @@ pub struct NodeResources {
     pub clock: Arc<ClusterClock>,
     /// Waiting commands with new work.
     new_work: AtomicUsize,
+    is_processing_paused: AtomicBool,
 }
 
 impl NodeResources {
@@ -56,7 +57,19 @@ impl NodeResources {
             commands: budget.command_pool(),
             clock: Arc::default(),
             new_work: AtomicUsize::new(0),
+            is_processing_paused: AtomicBool::new(false),
         })
+    }
+
+    /// Whether an operator has paused processing.
+    pub fn is_processing_paused(&self) -> bool {
+        self.is_processing_paused.load(Ordering::Acquire)
+    }
+
+    /// Pauses or resumes processing. A leader follows at the beginning of its next turn.
+    pub fn set_processing_paused(&self, is_paused: bool) {
+        self.is_processing_paused
+            .store(is_paused, Ordering::Release);
     }
 }
 
@@ -382,6 +395,11 @@ impl Admission {
     pub(crate) fn close(&self) {
         self.state().is_closed = true;
         self.take_all();
+    }
+
+    /// Whether an operator has paused processing.
+    pub fn is_processing_paused(&self) -> bool {
+        self.limits.node.is_processing_paused()
     }
 
     pub(crate) fn set_paused(&self, is_paused: bool) {

@@ -40,6 +40,8 @@ pub enum Refusal {
     /// The clock has jumped ahead, and the partition waits whether that lasts; the command has not
     /// been and will not be executed.
     ClockStep,
+    /// An operator has paused processing; the command has not been and will not be executed.
+    Paused,
     /// Another site is taking over; the command has not been and will not be executed.
     Fenced,
 }

@@ -43,7 +43,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         loop {
             let reserved = self.reservations.len();
             self.take_one_admitted();
-            if !self.refuse_premature() {
+            if !self.refuse_premature() && !self.refuse_paused() {
                 return;
             }
             self.reservations.truncate(reserved);

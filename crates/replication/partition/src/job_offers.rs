@@ -14,8 +14,9 @@ use skep_protocol::{Name, RecordValue, Tenant};
 use skep_state::Op;
 
 use crate::job_waiters::{Claim, Drained, NewJobs, Offer};
+use crate::limits::ANNOUNCED_TYPES_MAX;
 use crate::replica::Replica;
-use crate::{Consensus, Effects, JobWaiters, Refusal};
+use crate::{Consensus, Effects, JobWaiters, Refusal, ReplicaError};
 
 impl<C: Consensus, E: Effects> Replica<C, E> {
     /// Lets the replica serve these waiters whenever it leads. Call it before the first event.
@@ -33,6 +34,26 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 has_older: true,
             }));
         }
+    }
+
+    /// Offers and announces the waiting jobs if an evaluation has ended the pause of a job type,
+    /// during which activations have found the type drained.
+    pub(crate) fn offer_resumed_jobs(
+        &mut self,
+        outcome: &Outcome,
+        announced: &mut Vec<(Name, Tenant)>,
+    ) -> Result<(), ReplicaError> {
+        if !outcome.resumes_jobs {
+            return Ok(());
+        }
+        self.offer_existing_jobs();
+        let types = jobs::activatable_types(&self.overlay, ANNOUNCED_TYPES_MAX)?;
+        announced.extend(
+            types
+                .into_iter()
+                .map(|(name, tenant)| (name.into(), tenant)),
+        );
+        Ok(())
     }
 
     /// Notes which types an evaluation has drained, and turns its announcements into offers.
@@ -88,7 +109,8 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         announced: &mut Vec<(Name, Tenant)>,
     ) -> Option<Input> {
         let waiters = self.job_waiters.as_ref()?;
-        let is_admitted = !self.offers.is_empty() && self.effects.admits_waiters();
+        let is_admitted =
+            !self.offers.is_empty() && !self.is_processing_paused && self.effects.admits_waiters();
         let (partition, can_take) = (self.config.partition, is_open && is_admitted);
         for place in (0..self.offers.len()).rev() {
             let offer = &self.offers[place];

@@ -56,6 +56,7 @@ mod open_incidents;
 mod own_work;
 mod precedence;
 mod process;
+mod processing_pause;
 mod replace;
 pub mod replay;
 mod replica;

@@ -154,6 +154,9 @@ pub const LONG_EVALUATION: Duration = Duration::from_millis(100);
 /// Milliseconds between two readings of the clock while a partition pauses after a step.
 pub const CLOCK_PAUSE_POLL_MS: i64 = 100;
 
+/// Milliseconds between two looks at the switch while an operator has paused processing.
+pub const PROCESSING_PAUSE_POLL_MS: i64 = 100;
+
 /// Commands whose process is looked up before a batch, which takes a fraction of its time.
 pub const SORTED_AT_ONCE: usize = 1_024;
 

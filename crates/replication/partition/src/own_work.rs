@@ -70,6 +70,8 @@ pub(crate) struct OwnWork {
     pub timers: DueTimers,
     /// By the order of their arrival.
     chains: BTreeMap<u64, Chain>,
+    /// Those that wait for the end of a pause of processing.
+    held: Vec<Chain>,
     arrivals: u64,
     turns: Turns<u64>,
     /// The evaluation time of chains since none was left.
@@ -251,6 +253,19 @@ impl OwnWork {
             self.busy_for = Duration::ZERO;
         }
         Ok(())
+    }
+
+    /// Puts back a follow-up command, and sets its chain aside until [`OwnWork::release`].
+    pub fn hold(&mut self, position: Position) {
+        self.current.positions.push_front(position);
+        self.held.push(std::mem::take(&mut self.current));
+    }
+
+    /// Queues the chains that were set aside.
+    pub fn release(&mut self) {
+        for chain in std::mem::take(&mut self.held) {
+            self.queue(chain);
+        }
     }
 
     /// Puts back a piece of work that has to be evaluated again.

@@ -17,7 +17,8 @@ use crate::due_fronts::FromFronts;
 use crate::leader::{InFlight, Leadership, Leading};
 use crate::limits::{
     BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, BATCH_TIME_MAX, BATCHES_IN_FLIGHT_MAX,
-    CLOCK_PAUSE_POLL_MS, DRY_RUNS_HELD_MAX, DUE_RECHECK_MS, LONG_EVALUATION, REQUESTS_HELD_MAX,
+    CLOCK_PAUSE_POLL_MS, DRY_RUNS_HELD_MAX, DUE_RECHECK_MS, LONG_EVALUATION,
+    PROCESSING_PAUSE_POLL_MS, REQUESTS_HELD_MAX,
 };
 use crate::own_work::{Own, OwnWork, Stopwatch, chain_lane};
 use crate::replica::{Queued, Replica};
@@ -63,8 +64,11 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         if self.is_clock_paused {
             return self.process_paused();
         }
+        self.follow_processing_pause()?;
         self.shed_late();
-        self.feed_due()?;
+        if !self.is_processing_paused {
+            self.feed_due()?;
+        }
         self.feed_bans();
         self.sort_admitted()?;
         // What is not proposed takes no room, which would end its turn.
@@ -207,6 +211,10 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             .chain(self.due_recheck_at())
             .min()
             .filter(|_| works && self.has_room() && !self.own_work.is_due());
+        let due = match self.is_processing_paused {
+            true => Some(self.now + PROCESSING_PAUSE_POLL_MS),
+            false => due,
+        };
         let own = self.own_work.ready_at();
         let admitted = self
             .admission
@@ -389,9 +397,12 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 Some(Own::Timer(timer)) => self.trigger_unless_preceded(timer, building.time)?,
                 Some(Own::Continuation(position)) => {
                     let input = Engine::continuation(&self.overlay, position)?;
-                    return Ok(Some(
-                        input.expect("a follow-up command that waits is in the state"),
-                    ));
+                    let input = input.expect("a follow-up command that waits is in the state");
+                    if !self.awaits_resumption(&input) {
+                        return Ok(Some(input));
+                    }
+                    self.own_work.hold(position);
+                    None
                 }
                 None => break,
             };
@@ -473,6 +484,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
         building.took += took;
         self.note_jobs(&input, &mut outcome);
         self.overlay.absorb(writes);
+        self.offer_resumed_jobs(&outcome, &mut building.effects.jobs_available)?;
         self.account(&input, &mut outcome, took)?;
         self.charge(&input, &outcome, begun, elapsed);
         if self.grown.depends_on(&input) {

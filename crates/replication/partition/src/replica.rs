@@ -154,6 +154,8 @@ pub struct Replica<C, E> {
     ran_at: i64,
     /// Whether the leader evaluates nothing, because the clock has jumped ahead.
     pub(crate) is_clock_paused: bool,
+    /// Whether an operator has paused processing.
+    pub(crate) is_processing_paused: bool,
     pub(crate) log_bytes_since_rotation: usize,
     pub(crate) rotated_at: i64,
     /// Bytes of applied entries that are not reported to consensus yet.
@@ -220,6 +222,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             now: 0,
             ran_at: 0,
             is_clock_paused: false,
+            is_processing_paused: false,
             log_bytes_since_rotation: 0,
             rotated_at: 0,
             untold_bytes: 0,

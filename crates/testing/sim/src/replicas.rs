@@ -299,6 +299,7 @@ impl World {
                     | Refusal::DiskFull
                     | Refusal::Memory
                     | Refusal::ClockStep
+                    | Refusal::Paused
                     | Refusal::Fenced => partition.reference.once.refuse(partition.id, request),
                 }
             }

@@ -53,6 +53,7 @@ export interface Wait {
 export interface Job {
   jobKey: string;
   type: string;
+  tenantId?: string;
   worker: string;
   state: string;
   kind: string;
@@ -60,6 +61,8 @@ export interface Job {
   hasFailedWithRetriesLeft: boolean;
   /** Absent in earlier releases. */
   backoffEndTime?: string | null;
+  /** Whether its type is paused. It comes from the search for job types. */
+  isPaused?: boolean;
   errorCode: string | null;
   errorMessage: string | null;
   deadline: string | null;

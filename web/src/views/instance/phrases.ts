@@ -116,6 +116,7 @@ function awaitedJob(job: Job, now: number): Part[] {
     return [...worker, " has job ", { name: job.type }, " until ", { at: job.deadline }, ...end];
   }
   if (job.retries <= 0) return ["job ", { name: job.type }, " has no retries left", ...failed];
+  if (job.isPaused) return ["waits because job type ", { name: job.type }, " is paused", ...end];
   if (job.backoffEndTime)
     return ["job ", { name: job.type }, " backs off until ", { at: job.backoffEndTime }, ...end];
   // A worker that asks gets the job, so nobody has asked since the job last changed.

@@ -2,6 +2,7 @@
 // when somebody asks for them, so that an instance with 20,000 elements costs as much as a small one.
 
 import { search } from "../../api/client.ts";
+import { type JobType, jobTypes } from "../workers/data.ts";
 import {
   byElement,
   type Element,
@@ -152,10 +153,14 @@ export async function explain(rows: Row[], signal: AbortSignal): Promise<void> {
     [...waits].flatMap(([key, all]) =>
       all.some((wait) => wait.details.waitStateType === type) ? [key] : [],
     );
-  const [jobs, tasks] = await Promise.all([
+  const types = [...waits.values()].flat().flatMap((wait) => wait.details.jobType ?? []);
+  const [jobs, tasks, paused] = await Promise.all([
     byElement<Job>("/jobs", keysOf("JOB"), {}, signal),
     byElement<UserTask>("/user-tasks", keysOf("USER_TASK"), {}, signal),
+    pausedAmong([...new Set(types)], signal),
   ]);
+  for (const job of [...jobs.values()].flat())
+    job.isPaused = paused.some((one) => one.jobType === job.type && one.tenantId === job.tenantId);
   for (const row of rows) {
     const key = row.elementInstanceKey;
     row.incidents = incidents.get(key) ?? [];
@@ -171,6 +176,14 @@ export async function explain(rows: Row[], signal: AbortSignal): Promise<void> {
         task: tasks.get(key)?.find((task) => task.userTaskKey === wait.details.taskKey),
       }));
   }
+}
+
+/** The tree is shown even if this search fails or is not permitted. */
+async function pausedAmong(types: string[], signal: AbortSignal): Promise<JobType[]> {
+  if (types.length === 0) return [];
+  const query = { filter: { jobType: { $in: types } }, page: { limit: 1000 } };
+  const found = await jobTypes(query, signal).catch(() => undefined);
+  return found?.items.filter((one) => one.pause) ?? [];
 }
 
 async function calledBy(elements: string[], signal: AbortSignal): Promise<Instance[]> {

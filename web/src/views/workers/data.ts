@@ -25,6 +25,8 @@ export interface JobType {
   isUnattended: boolean;
   pollers: Poller[];
   retryBackoff: Backoff | null;
+  /** Absent in earlier releases. */
+  pause?: { since: string; isGlobal: boolean } | null;
 }
 
 /** A worker that starts or stops polling announces no change. */

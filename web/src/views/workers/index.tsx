@@ -106,7 +106,7 @@ function All({ query }: { query: URLSearchParams }) {
         ]}
         sorting={sort[0]}
         onSort={(next) => refine({ sort: next.field, order: next.order })}
-        hint="A type is listed if it has open jobs, a back-off, or a worker in the last hour."
+        hint="A type is listed if it has open jobs, a back-off, a pause, or a worker in the last hour."
       />
     </>
   );

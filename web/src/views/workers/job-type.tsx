@@ -36,6 +36,13 @@ export function OneJobType({ type, phase }: { type: string; phase: string }) {
       <Failure error={error} />
       <Warnings of={data?.warnings} />
       {!data && !error && <p class="muted">Loading…</p>}
+      {item?.pause && (
+        <p class="notice">
+          This job type was paused <Ago at={item.pause.since} /> in{" "}
+          {item.pause.isGlobal ? "all tenants" : "this tenant"}. No worker gets its jobs until it is
+          resumed with <code>skep workers resume</code>.
+        </p>
+      )}
       {item?.isUnattended && (
         <p class="notice">
           {counted(item.waiting, "job waits", "jobs wait")}, and the oldest was created{" "}

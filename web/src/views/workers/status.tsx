@@ -5,6 +5,7 @@ import { USER_TASK_JOB } from "../instance/phrases.ts";
 import type { JobType } from "./data.ts";
 
 export function Status({ of }: { of: JobType }) {
+  if (of.pause) return <State kind="stuck">Paused</State>;
   if (of.isUnattended) return <State kind="stuck">No worker</State>;
   if (of.jobType === USER_TASK_JOB) return <State kind="waiting">User tasks</State>;
   if (of.activated > 0) return <State kind="running">Working</State>;

@@ -231,7 +231,8 @@ mod tests {
         for route in crate::routes::table() {
             if let Rule::All(on, permission) = route.rule {
                 // A job type spans all processes. Other routes need its permission on one process.
-                let is_job_type = route.name().contains("/job-types/");
+                let is_job_type =
+                    route.name().contains("/job-types/") && on != ResourceType::System;
                 assert_eq!(
                     needs_wildcard(on, permission),
                     !is_job_type,

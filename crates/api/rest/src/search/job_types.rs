@@ -1,5 +1,5 @@
-//! Lists job types: their backlog and back-off policy from the indexes, and their pollers from the
-//! brokers.
+//! Lists job types: their backlog, back-off policy and pause from the indexes, and their pollers
+//! from the brokers.
 //!
 //! **Invariant**: a caller who may read only some processes sees only the types of their open jobs.
 
@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::future::{join_all, join3};
-use serde_json::json;
+use serde_json::{Value, json};
 use skep_admin::ListPollers;
 use skep_admin::pollers::Poller;
 use skep_gateway::limits::{BROKER_REPORT_TIMEOUT, POLLER_ABSENCE, POLLERS_MAX};
 use skep_gateway::pollers::shortened;
-use skep_protocol::NodeId;
 use skep_protocol::access::{IdSet, Permission, ResourceType};
+use skep_protocol::{NodeId, Tenant};
 use skep_query::{Condition, Count, Entity, Group, ListRequest, Test, shown_instant};
 use skep_system::clock::now_ms;
 use tokio::time::timeout;
@@ -66,11 +66,13 @@ answers! {
         /// When the oldest waiting job was created.
         oldest_waiting_time: Option<String>,
         process_definition_ids: Vec<String>,
-        /// Jobs wait, none is activated, and nobody has polled for 30 seconds.
+        /// Jobs wait, none is activated, the type is not paused, and nobody has polled for 30 seconds.
         is_unattended: bool,
         pollers: Vec<JobTypePoller>,
         /// `initialDelay`, `multiplier` and `maxDelay`.
         retry_backoff: Option<Document>,
+        /// `since`, and `isGlobal` if it applies to all tenants.
+        pause: Option<Document>,
     }
     /// The clients with one worker name and the same credentials.
     JobTypePoller { worker: String, caller_id: Option<String>, is_stream: bool, open_requests: u64, last_seen: String }
@@ -82,13 +84,17 @@ struct Sources<'a> {
     /// By type, tenant, phase and process.
     jobs: Vec<&'a Group>,
     policy: Option<&'a str>,
+    pause: Option<&'a str>,
 }
+
+/// By type and tenant.
+type Types<'a> = BTreeMap<(&'a str, &'a str), Sources<'a>>;
 
 fn text(group: &Group, place: usize) -> &str {
     group.values[place].text().unwrap_or_default()
 }
 
-/// Lists the job types that have open jobs, pollers or a policy.
+/// Lists the job types that have open jobs, pollers, a back-off or a pause.
 pub async fn search(call: Call) -> Answered {
     let request = ListRequest::read(&call.body, &SORTABLE)?;
     let is_wanted = request.text_filter(&["jobType", "tenantId"])?;
@@ -99,7 +105,7 @@ pub async fn search(call: Call) -> Answered {
     )
     .await;
     let (jobs, policies, rights) = (jobs?, policies?, call.asked.caller.rights());
-    let mut types: BTreeMap<(&str, &str), Sources<'_>> = BTreeMap::new();
+    let mut types = Types::new();
     for group in &jobs {
         types
             .entry((text(group, 0), text(group, 1)))
@@ -107,18 +113,13 @@ pub async fn search(call: Call) -> Answered {
             .jobs
             .push(group);
     }
-    for group in &policies {
-        types
-            .entry((text(group, 0), text(group, 1)))
-            .or_default()
-            .policy = Some(text(group, 2));
-    }
     for poller in pollers.values().flatten() {
         for tenant in poller.tenant_ids.iter().flatten() {
             types.entry((&poller.job_type, tenant)).or_default();
         }
     }
-    if let Some(rights) = rights {
+    add_policies(&mut types, &policies, rights.as_ref().map(|it| &it.tenants));
+    if let Some(rights) = &rights {
         let readable = rights.ids(
             ResourceType::ProcessDefinition,
             Permission::ReadProcessInstance,
@@ -152,6 +153,37 @@ pub async fn search(call: Call) -> Answered {
     )))
 }
 
+/// A pause in all tenants hides that of a single one, and shows in every tenant of the caller.
+fn add_policies<'a>(types: &mut Types<'a>, policies: &'a [Group], tenants: Option<&'a IdSet>) {
+    let (global, others): (Vec<_>, Vec<_>) =
+        (policies.iter()).partition(|group| text(group, 1) == IdSet::WILDCARD);
+    for group in others {
+        let (sources, policy) = (
+            types.entry((text(group, 0), text(group, 1))),
+            text(group, 2),
+        );
+        let fields: Value = serde_json::from_str(policy).unwrap_or_default();
+        match fields.get("since") {
+            Some(_) => sources.or_default().pause = Some(policy),
+            None => sources.or_default().policy = Some(policy),
+        }
+    }
+    let tenants = match tenants {
+        Some(IdSet::Only(ids)) => ids.iter().map(String::as_str).collect(),
+        _ => vec![Tenant::DEFAULT_ID],
+    };
+    for group in global {
+        let job_type = text(group, 0);
+        for tenant in &tenants {
+            types.entry((job_type, tenant)).or_default();
+        }
+        let later = types.range_mut((job_type, "")..);
+        for (_, sources) in later.take_while(|((name, _), _)| *name == job_type) {
+            sources.pause = Some(text(group, 2));
+        }
+    }
+}
+
 async fn open_jobs(call: &Call, request: &ListRequest) -> Result<Vec<Group>, Problem> {
     let mut request = request.clone();
     if let Some(test) = request.filter.remove("jobType") {
@@ -172,7 +204,9 @@ async fn open_jobs(call: &Call, request: &ListRequest) -> Result<Vec<Group>, Pro
 }
 
 async fn policies(call: &Call, request: &ListRequest) -> Result<Vec<Group>, Problem> {
-    let entity = Entity::RetryBackoff;
+    let (entity, mut request) = (Entity::RetryBackoff, request.clone());
+    // It would hide the pauses in all tenants. The items are filtered later.
+    request.filter.remove("tenantId");
     let count = counted(
         entity,
         request.condition(entity, &[])?,
@@ -246,9 +280,14 @@ impl Sources<'_> {
             oldest_waiting_time: oldest.map(shown_instant),
             process_definition_ids: processes.into_iter().collect(),
             // A worker at its capacity does not poll.
-            is_unattended: waiting > 0 && activated == 0 && !is_polled && job_type != USER_TASK,
+            is_unattended: waiting > 0
+                && activated == 0
+                && !is_polled
+                && job_type != USER_TASK
+                && self.pause.is_none(),
             pollers: merged(pollers),
             retry_backoff: self.policy.map(|policy| Document::of(policy.to_owned())),
+            pause: self.pause.map(|pause| Document::of(pause.to_owned())),
         }
     }
 }

@@ -158,7 +158,7 @@ fn work() -> Vec<Route> {
         Route::new(GET, "/messages/{messageKey}/near-matches", by_key(Message), "List the subscriptions that nearly match a message", near_matches::list),
         route(POST, "/timers/search", filtered(Timer), "Search for pending timers", search_timers).finds(Timer),
         route(GET, "/timers/{timerKey}", by_key(Timer), "Get a pending timer", get_timer).gets(Timer),
-        route(POST, "/job-types/search", filtered(Job), "List job types with their backlog, pollers and retry back-off", job_types::search).shaped::<job_types::JobTypeSearch, job_types::JobTypePage>(),
+        route(POST, "/job-types/search", filtered(Job), "List job types with their backlog, pollers, retry back-off and pause", job_types::search).shaped::<job_types::JobTypeSearch, job_types::JobTypePage>(),
         route(POST, "/correlated-message-subscriptions/search", filtered(CorrelatedMessageSubscription), "Search for messages that were correlated", search_correlated_message_subscriptions).finds(CorrelatedMessageSubscription),
     ]
 }

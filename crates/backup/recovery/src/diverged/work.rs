@@ -214,6 +214,7 @@ fn subject(record: &Record, partition: u32) -> Option<(String, bool)> {
         V::Resource(value) => (value.resource_id.clone(), true),
         V::ClusterVariable(value) => (value.name.clone(), !value.tenant_id.is_empty()),
         V::RetryBackoff(value) => (value.job_type.clone(), true),
+        V::JobPause(value) => (value.job_type.clone(), !value.is_global),
         V::GlobalListener(value) => (value.id.clone(), false),
         V::BatchOperationCreation(value) => (value.batch_operation_key.to_string(), false),
         V::Purge(value) => (value.change_id.to_string(), false),

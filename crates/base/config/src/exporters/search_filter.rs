@@ -19,6 +19,7 @@ const OFF_BY_DEFAULT: &[ValueType] = &[
     ValueType::Facts,
     ValueType::Job,
     ValueType::JobBatch,
+    ValueType::JobPause,
     ValueType::MessageBatch,
     ValueType::ProcessEvent,
     ValueType::ProcessInstanceBatch,

@@ -1,6 +1,6 @@
 //! Facts that survive a restore: `docs/internals/decisions/facts.md`.
 
-use super::HistoryDeletion;
+use super::{HistoryDeletion, JobPause};
 
 /// Facts that a partition merges with its own. Merging them again changes nothing.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -21,6 +21,9 @@ pub struct Facts {
     /// In the event: the offset from the position of a record to the key of its audit entry.
     #[prost(int64, tag = "5")]
     pub audit_key_offset: i64,
+    /// Pauses and resumptions of job types.
+    #[prost(message, repeated, tag = "6")]
+    pub job_pauses: Vec<JobPause>,
 }
 
 impl Facts {

@@ -20,6 +20,7 @@ mod global_listener;
 mod identity;
 mod incident;
 mod job;
+mod job_pause;
 mod message;
 mod operations;
 mod process_instance;
@@ -50,6 +51,7 @@ pub use global_listener::*;
 pub use identity::*;
 pub use incident::*;
 pub use job::*;
+pub use job_pause::*;
 pub use message::*;
 pub use operations::*;
 pub use process_instance::*;
@@ -138,7 +140,7 @@ record_values! {
     BufferedCommand(BufferedCommand), Document(StoredDocument), Purge(Purge),
     ClusterVariable(ClusterVariable), Expression(Expression), SecretReference(SecretReference),
     AsyncRequest(AsyncRequest), GlobalListener(GlobalListener), GlobalListenerBatch(GlobalListenerBatch),
-    TimerUpdate(TimerUpdate), RetryBackoff(RetryBackoff), Scale(Scale), Settings(Settings),
+    TimerUpdate(TimerUpdate), RetryBackoff(RetryBackoff), JobPause(JobPause), Scale(Scale), Settings(Settings),
     Facts(Facts), AuditEntry(AuditEntry),
     AgentDefinition(AgentDefinition), AgentInstance(AgentInstance), AgentHistory(AgentHistory), Identity(Identity);
     User, Group, Role, Tenant, MappingRule, Authorization: Box<IdentityEntry>

@@ -102,8 +102,11 @@ pub(super) fn of(command: &Command) -> Rule<'_> {
             update(it.element_instance_key)
         }
         Of::TimerUpdate(it) => on(Object::TimerOwner(Key(it.owner_key)), P::ModifyProcessInstance),
+        Of::JobPause(it) if it.is_global => {
+            Rule(Scope::Cluster, Need::On(R::System, P::Update, IdSet::WILDCARD))
+        }
         // Any process may use the job type.
-        Of::RetryBackoff(_) => named(R::ProcessDefinition, P::ModifyProcessInstance, IdSet::WILDCARD),
+        Of::JobPause(_) | Of::RetryBackoff(_) => named(R::ProcessDefinition, P::ModifyProcessInstance, IdSet::WILDCARD),
         Of::Deployment(_) => named(R::Resource, P::Create, IdSet::WILDCARD),
         Of::ResourceDeletion(it) => match &it.resource_id {
             None => on(Object::Resource(Key(it.resource_key)), P::Delete),

@@ -32,6 +32,7 @@ pub(crate) mod host_names;
 pub(crate) mod incidents;
 pub(crate) mod instance_tree;
 pub(crate) mod instances;
+pub(crate) mod job_pauses;
 pub(crate) mod jobs;
 pub(crate) mod joins;
 pub(crate) mod lifecycle;

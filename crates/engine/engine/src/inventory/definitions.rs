@@ -2,8 +2,8 @@
 
 use skep_protocol::{
     ClusterVariableIntent, DecisionIntent, DecisionRequirementsIntent, FormIntent,
-    GlobalListenerIntent, Key, MessageStartEventSubscriptionIntent, ProcessIntent, Record,
-    ResourceIntent, RetryBackoffIntent, values,
+    GlobalListenerIntent, JobPauseIntent, Key, MessageStartEventSubscriptionIntent, ProcessIntent,
+    Record, ResourceIntent, RetryBackoffIntent, values,
 };
 use skep_state::{Read, StateError};
 
@@ -100,5 +100,13 @@ pub(super) fn retry_backoff(entry: &Entry, records: &mut Vec<Record>) -> Result<
         RetryBackoffIntent::Updated,
         policy,
     ));
+    Ok(())
+}
+
+pub(super) fn job_pause(entry: &Entry, records: &mut Vec<Record>) -> Result<(), StateError> {
+    let pause: values::JobPause = entry.decode()?;
+    if pause.is_paused {
+        records.push(event(Key::NONE, JobPauseIntent::Paused, pause));
+    }
     Ok(())
 }

@@ -22,6 +22,7 @@ pub(super) fn of(
     match &record.value {
         Of::ClusterVariable(it) => Ok(Tenant::parse(&it.tenant_id).ok()),
         Of::RetryBackoff(it) => stored(&it.tenant),
+        Of::JobPause(it) => stored(&it.tenant),
         Of::Message(it) => messages::tenant(state, record.key, it).map(Some),
         _ if !has_tenants => Ok(Some(Tenant::default())),
         Of::Process(it) => stored(&it.tenant),

@@ -4,7 +4,7 @@
 use skep_protocol::values::{FactSource, Facts};
 use skep_protocol::{AuditEntryIntent, Command, FactsIntent, Key, RecordValue, Tenant};
 
-use crate::behaviours::erasures;
+use crate::behaviours::{erasures, job_pauses};
 use crate::processing::{Processing, Result};
 use crate::tables::facts;
 
@@ -25,6 +25,9 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     }
     for erasure in &value.erasures {
         erasures::repeat(p, erasure)?;
+    }
+    for change in &value.job_pauses {
+        job_pauses::merge(p, change)?;
     }
     p.tenant = Tenant::default();
     p.leave_no_trace();

@@ -23,6 +23,7 @@ pub(crate) mod identity;
 pub(crate) mod incident;
 pub(crate) mod job;
 pub(crate) mod job_batch;
+pub(crate) mod job_pause;
 pub(crate) mod message;
 pub(crate) mod message_correlation;
 pub(crate) mod message_start_request;

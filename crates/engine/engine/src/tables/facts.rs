@@ -6,24 +6,27 @@ use std::collections::BTreeMap;
 use prost::Message;
 use skep_protocol::PartitionId;
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
-use skep_protocol::values::{Erasure, FactSource, Facts, VersionCounter};
+use skep_protocol::values::{Erasure, FactSource, Facts, JobPause, VersionCounter};
 use skep_state::{Read, TableKey, Txn, Visit};
 
-use super::{decode, erasures, prefix, put, read, scan, versions};
+use super::{decode, erasures, job_pauses, prefix, put, read, scan, versions};
 use crate::limits::{FACTS_BYTES_MAX, FACTS_MAX};
 use crate::result::Result;
 
-/// The erasures and version counters of one partition, from any number of timelines.
+/// The erasures, pauses and version counters of one partition, from any number of timelines.
 #[derive(Debug)]
 pub struct FactSet {
     tables: &'static [u8],
     erasures: BTreeMap<Vec<u8>, Erasure>,
     versions: BTreeMap<Vec<u8>, i32>,
+    pauses: BTreeMap<Vec<u8>, JobPause>,
 }
 
-/// Only the deployment partition assigns versions.
-const TABLES: [u8; 6] = [
+/// The tables from this place on have versions, which only the deployment partition assigns.
+const VERSIONS: usize = 2;
+const TABLES: [u8; 7] = [
     prefix::ERASURES,
+    prefix::JOB_PAUSES,
     prefix::LATEST_PROCESSES,
     prefix::LATEST_DECISIONS,
     prefix::LATEST_DECISION_REQUIREMENTS,
@@ -37,10 +40,11 @@ impl FactSet {
         FactSet {
             tables: match partition {
                 DEPLOYMENT_PARTITION => &TABLES,
-                _ => &TABLES[..1],
+                _ => &TABLES[..VERSIONS],
             },
             erasures: BTreeMap::new(),
             versions: BTreeMap::new(),
+            pauses: BTreeMap::new(),
         }
     }
 
@@ -68,10 +72,10 @@ impl FactSet {
     /// # Errors
     /// If the value is damaged.
     pub fn add(&mut self, key: &[u8], value: &[u8]) -> Result<()> {
-        if key.first() == Some(&prefix::ERASURES) {
-            self.add_erasure(decode(key, value)?);
-        } else {
-            self.add_version(key.to_vec(), versions::highest(key, value)?);
+        match key.first() {
+            Some(&prefix::ERASURES) => self.add_erasure(decode(key, value)?),
+            Some(&prefix::JOB_PAUSES) => self.add_pause(decode(key, value)?),
+            _ => self.add_version(key.to_vec(), versions::highest(key, value)?),
         }
         Ok(())
     }
@@ -83,6 +87,17 @@ impl FactSet {
         }
         for counter in piece.versions {
             self.add_version(counter.key, counter.highest);
+        }
+        for change in piece.job_pauses {
+            self.add_pause(change);
+        }
+    }
+
+    fn add_pause(&mut self, change: JobPause) {
+        let key = job_pauses::key(&change);
+        let known = self.pauses.entry(key.as_bytes().to_vec()).or_default();
+        if change.change_key > known.change_key {
+            *known = change;
         }
     }
 
@@ -117,7 +132,12 @@ impl FactSet {
             erasures,
             ..Facts::default()
         });
-        versions.chain(erasures).collect()
+        let pauses = pieces(self.pauses.into_values());
+        let pauses = pauses.into_iter().map(|job_pauses| Facts {
+            job_pauses,
+            ..Facts::default()
+        });
+        versions.chain(pauses).chain(erasures).collect()
     }
 }
 
@@ -152,7 +172,7 @@ pub fn remove_known(state: &dyn Read, mut facts: Facts) -> Result<Facts> {
 
 /// Raises a version counter.
 pub(crate) fn raise_version(txn: &mut dyn Txn, counter: &VersionCounter) -> Result<()> {
-    let is_counter = (counter.key.first()).is_some_and(|table| TABLES[1..].contains(table));
+    let is_counter = (counter.key.first()).is_some_and(|table| TABLES[VERSIONS..].contains(table));
     assert!(is_counter, "a version counter is in a table of versions");
     versions::reserve_at(txn, &counter.key, counter.highest)
 }

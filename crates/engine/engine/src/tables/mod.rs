@@ -33,6 +33,7 @@ pub mod growth;
 pub mod identity;
 pub(crate) mod inboxes;
 pub mod incidents;
+pub(crate) mod job_pauses;
 pub mod jobs;
 pub mod keys;
 pub(crate) mod lists;
@@ -178,6 +179,8 @@ tables! {
         pub const TENANTS_IN_USE: u8 = 150;
         /// The settings that the cluster has recorded.
         pub const SETTINGS: u8 = 152;
+        /// Pauses and resumptions of job types: (whether global, tenant, job type).
+        pub const JOB_PAUSES: u8 = 158;
     }
 
     GlobalForStartEvents {

@@ -100,6 +100,10 @@ fn changes(round: i64) -> Vec<Command> {
         max_delay: 1,
         ..Default::default()
     };
+    let pause = values::JobPause {
+        job_type: name.clone(),
+        ..Default::default()
+    };
     let tenant = values::Identity {
         entries: vec![values::IdentityEntry {
             kind: IdentityKind::Tenant.into(),
@@ -127,6 +131,7 @@ fn changes(round: i64) -> Vec<Command> {
         command(ClusterVariableIntent::Create, variable),
         command(GlobalListenerIntent::Create, listener),
         command(GlobalListenerBatchIntent::Configure, configured),
+        command(JobPauseIntent::Pause, pause).in_tenant(own.clone()),
         command(RetryBackoffIntent::Update, policy).in_tenant(own),
         command(IdentityIntent::Create, tenant),
         command(IdentityIntent::Protect, protection),
@@ -275,6 +280,7 @@ fn a_new_partition_writes_the_events_of_an_old_one() {
         ClusterVariableIntent::Created.into(),
         GlobalListenerIntent::Created.into(),
         RetryBackoffIntent::Updated.into(),
+        JobPauseIntent::Paused.into(),
         MessageStartEventSubscriptionIntent::Created.into(),
         SignalSubscriptionIntent::Created.into(),
         ConditionalSubscriptionIntent::Created.into(),

@@ -17,6 +17,7 @@ mod deployment;
 mod evaluate;
 mod extended_models;
 mod growth;
+mod job_pauses;
 mod message_queues;
 mod messages;
 mod process_side;

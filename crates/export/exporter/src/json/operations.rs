@@ -1,9 +1,9 @@
 //! Values of commands that operators send.
 
 use skep_protocol::values::{
-    ActivateInstruction, AuditEntry, Checkpoint, Clock, Facts, MappingInstruction, MoveInstruction,
-    ProcessInstanceMigration, ProcessInstanceModification, Purge, ResourceDeletion, RetryBackoff,
-    Scale, Settings, TimerUpdate, VariableInstruction,
+    ActivateInstruction, AuditEntry, Checkpoint, Clock, Facts, JobPause, MappingInstruction,
+    MoveInstruction, ProcessInstanceMigration, ProcessInstanceModification, Purge,
+    ResourceDeletion, RetryBackoff, Scale, Settings, TimerUpdate, VariableInstruction,
 };
 
 use super::writer::Object;
@@ -201,6 +201,13 @@ pub(super) fn settings(object: &mut Object<'_>, value: &Settings) {
     if let Some(steps) = value.expression_steps_max {
         object.number("expressionMaxSteps", steps as i64);
     }
+}
+
+pub(super) fn job_pause(object: &mut Object<'_>, value: &JobPause) {
+    object
+        .text("jobType", &value.job_type)
+        .boolean("global", value.is_global)
+        .tenant();
 }
 
 pub(super) fn retry_backoff(object: &mut Object<'_>, value: &RetryBackoff) {

@@ -15,10 +15,10 @@ use std::borrow::Cow;
 use skep_protocol::values::{IdentityEntry, IdentityKind};
 use skep_protocol::{
     BatchOperationLifecycleManagementIntent as Lifecycle, DeploymentIntent, IncidentIntent, Intent,
-    JobIntent, Key, Need, Position, ProcessInstanceCreationIntent, ProcessInstanceIntent,
-    ProcessInstanceMigrationIntent, ProcessInstanceModificationIntent, Record, RecordType,
-    RecordValue, RejectionType, ResourceDeletionIntent, RetryBackoffIntent, Tenant, UserTaskIntent,
-    VariableDocumentIntent,
+    JobIntent, JobPauseIntent, Key, Need, Position, ProcessInstanceCreationIntent,
+    ProcessInstanceIntent, ProcessInstanceMigrationIntent, ProcessInstanceModificationIntent,
+    Record, RecordType, RecordValue, RejectionType, ResourceDeletionIntent, RetryBackoffIntent,
+    Tenant, UserTaskIntent, VariableDocumentIntent,
 };
 use skep_query::{
     AuditLogColumn as Column, BatchOperationColumn, Entity, IncidentColumn, ProcessInstanceColumn,
@@ -90,6 +90,8 @@ const fn of_intent(intent: Intent) -> Option<Operation> {
         }
         Intent::RetryBackoff(RetryBackoffIntent::Updated) => const { resource("UPDATE", "JOB") },
         Intent::RetryBackoff(RetryBackoffIntent::Deleted) => const { resource("DELETE", "JOB") },
+        Intent::JobPause(JobPauseIntent::Paused) => const { resource("SUSPEND", "JOB") },
+        Intent::JobPause(JobPauseIntent::Resumed) => const { resource("RESUME", "JOB") },
         Intent::Deployment(_) => const { resource("CREATE", "RESOURCE") },
         Intent::ResourceDeletion(
             ResourceDeletionIntent::Delete | ResourceDeletionIntent::Deleted,
@@ -239,7 +241,9 @@ fn insert<'a>(fold: &'a mut Fold, key: i64) -> Row<'a> {
 fn is_of_client(fold: &Fold, record: &Record) -> bool {
     let here = i64::from(fold.exported.partition.0);
     match &record.value {
-        RecordValue::Deployment(_) | RecordValue::RetryBackoff(_) => record.key.partition() == here,
+        RecordValue::Deployment(_) | RecordValue::JobPause(_) | RecordValue::RetryBackoff(_) => {
+            record.key.partition() == here
+        }
         RecordValue::Job(job) if record.intent == JobIntent::Completed.into() => {
             &*job.job_type == "io.camunda.zeebe:userTask"
         }
@@ -387,7 +391,13 @@ fn as_given(operation: Operation, record: &Record) -> Operation {
     const ASSIGN: i64 = choice(enums::AUDIT_OPERATION_TYPE, "ASSIGN");
     const UNASSIGN: i64 = choice(enums::AUDIT_OPERATION_TYPE, "UNASSIGN");
     const DECISION: i64 = choice(enums::AUDIT_ENTITY_TYPE, "DECISION");
+    const ADMIN: i64 = choice(enums::AUDIT_CATEGORY, "ADMIN");
     match &record.value {
+        // It concerns the auditors of every tenant.
+        RecordValue::JobPause(pause) if pause.is_global => Operation {
+            category: ADMIN,
+            ..operation
+        },
         RecordValue::TimerUpdate(update) if waits::is_of_start_event(update) => {
             const { self::operation("UPDATE", "RESOURCE", "DEPLOYED_RESOURCES") }
         }

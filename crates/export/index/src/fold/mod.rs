@@ -303,6 +303,7 @@ fn event_needs(intent: Intent) -> Need {
         | Intent::AgentInstance(_)
         | Intent::AgentHistory(_)
         | Intent::ClusterVariable(_)
+        | Intent::JobPause(_)
         | Intent::RetryBackoff(_)
         | Intent::TimerUpdate(_)
         | Intent::GlobalListener(_) => Need::All,
@@ -391,6 +392,9 @@ fn wait_record(fold: &mut Fold) -> Result<()> {
         (Intent::Timer(intent), RecordValue::Timer(value)) => timers::event(fold, intent, value),
         (Intent::RetryBackoff(intent), RecordValue::RetryBackoff(value)) => {
             retry_backoffs::event(fold, intent, value)
+        }
+        (Intent::JobPause(intent), RecordValue::JobPause(value)) => {
+            retry_backoffs::pause_event(fold, intent, value)
         }
         _ => job_phases::event(fold),
     }

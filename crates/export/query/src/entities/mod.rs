@@ -127,7 +127,7 @@ entities! {
     Timer = work::TIMER,
     /// Published messages.
     Message = messages::MESSAGE,
-    /// Retry back-off policies.
+    /// Retry back-off policies and pauses of job types.
     RetryBackoff = work::RETRY_BACKOFF,
 }
 

@@ -150,7 +150,8 @@ entity! {
 }
 
 entity! {
-    /// Fields of the retry back-off policy of a job type.
+    /// Fields of a policy of a job type: its retry back-off, or its pause. A pause in all tenants
+    /// has the tenant `*`.
     RetryBackoffColumn, RETRY_BACKOFF = RetryBackoff "retry-backoffs" {
         Row = Field::key("row").hidden(),
         JobType = Field::text("jobType").by(Text),

@@ -105,6 +105,7 @@ pub async fn status(partition: &Partition, exporters: &Exporters) -> PartitionRe
         processed_position: seen.map(|(position, ..)| position),
         stream_processor_phase: match (&failure, partition.leads()) {
             (Some(_), _) => "FAILED",
+            (None, true) if partition.inbox.admission.is_processing_paused() => "PAUSED",
             (None, true) => "PROCESSING",
             (None, false) => "REPLAY",
         }

@@ -484,6 +484,12 @@ impl Service for AdminService {
         control.change_exporting(request, self.store_timeout).await
     }
 
+    async fn change_processing(&self, request: admin::ChangeProcessing) -> Reply<()> {
+        (self.node.record)
+            .change_processing(request, self.store_timeout)
+            .await
+    }
+
     async fn get_cluster_record(
         &self,
         _: admin::GetClusterRecord,

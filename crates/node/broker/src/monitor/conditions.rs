@@ -129,6 +129,10 @@ impl Findings {
         self.check_exporters(router, exporters);
         self.check_archives(router, config);
         self.check_protection(config);
+        if local.node.is_processing_paused() {
+            let cause = "Processing is paused, so commands are refused and timers wait";
+            self.add(Kind::ProcessingPaused, cause.to_owned());
+        }
         let (clock, observed) = (&local.node.clock, local.observations.lock());
         let own = &observed.own;
         if own.sync_ms >= 2 * SLOW_MS {

@@ -74,7 +74,9 @@ impl Counters {
             Err(Refusal::Busy) => (Some(&self.too_many), true),
             Err(Refusal::WriteRate) => (Some(&self.too_fast), true),
             Err(Refusal::DiskFull | Refusal::Memory | Refusal::ClockStep) => (None, true),
-            Err(Refusal::NotLeader | Refusal::LeaderLost | Refusal::Fenced) => (None, false),
+            Err(Refusal::NotLeader | Refusal::LeaderLost | Refusal::Fenced | Refusal::Paused) => {
+                (None, false)
+            }
         };
         count(&self.received);
         if dropped {

@@ -1,4 +1,4 @@
-//! Gives the record a broker's disk, connections and exporters.
+//! Gives the record a broker's disk, connections, exporters and partitions.
 
 use std::io;
 use std::path::PathBuf;
@@ -7,11 +7,13 @@ use std::sync::{Arc, Weak};
 
 use futures::future::BoxFuture;
 use skep_admin::exporters::{DesiredState, Directives};
+use skep_admin::record::ProcessingPhase;
 use skep_consumers::exporters::{Control, Exporters};
 use skep_data_dir::ownership::Ownership;
 use skep_data_dir::write_switches;
 use skep_exporter::limits::GAPS_SHOWN;
 use skep_exporter::{Phase, Replay};
+use skep_partition::admission::NodeResources;
 use skep_protocol::NodeId;
 use skep_record::limits::ACKNOWLEDGED_GAPS_MAX;
 use skep_record::{Durable, ExportingPhase, Host, Request, Response, Switches};
@@ -61,16 +63,23 @@ pub struct BrokerHost {
     /// The connections own the register, hence the weak references.
     nodes: Weak<Peers>,
     exporters: Weak<Exporters>,
+    resources: Arc<NodeResources>,
     applied: watch::Sender<Directives>,
 }
 
 impl BrokerHost {
-    pub fn new(storage: Storage, nodes: &Arc<Peers>, exporters: &Arc<Exporters>) -> BrokerHost {
+    pub fn new(
+        storage: Storage,
+        nodes: &Arc<Peers>,
+        exporters: &Arc<Exporters>,
+        resources: &Arc<NodeResources>,
+    ) -> BrokerHost {
         BrokerHost {
             storage,
             is_failing: AtomicBool::new(false),
             nodes: Arc::downgrade(nodes),
             exporters: Arc::downgrade(exporters),
+            resources: Arc::clone(resources),
             applied: watch::Sender::default(),
         }
     }
@@ -99,6 +108,8 @@ impl Host for BrokerHost {
     }
 
     fn apply(&self, switches: &Switches, is_current: bool) {
+        let is_paused = switches.processing.phase == ProcessingPhase::Paused;
+        self.resources.set_processing_paused(is_paused);
         let Some(exporters) = self.exporters.upgrade() else {
             return;
         };

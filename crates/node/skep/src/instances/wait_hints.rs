@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use crate::rest::{Api, field, text_of};
 use crate::tasks::JOB_TYPE;
-use crate::text::line;
-use crate::workers::JOB_TYPES;
+use crate::text::{argument, line};
+use crate::workers::{JOB_TYPES, resume_command};
 
 /// More would bury the tree.
 const HINTS_MAX: usize = 10;
@@ -49,6 +49,9 @@ impl WaitHints {
             return String::new();
         };
         let jobs = found.items.iter().map(|item| {
+            if let Some(command) = resume_command(item) {
+                return format!("this job type is paused: {command}");
+            }
             let reason = match item["isUnattended"] == true && found.warnings.is_empty() {
                 true => "no worker polls for this job type",
                 false => "to see the backlog and the workers",
@@ -65,17 +68,5 @@ impl WaitHints {
                 .map(|hint| format!("hint: {}\n", line(&hint))),
         );
         text
-    }
-}
-
-/// A name from a model or a variable, as a last argument that is safe to paste into a shell.
-fn argument(name: &str) -> String {
-    let separator = if name.starts_with('-') { "-- " } else { "" };
-    match name
-        .chars()
-        .all(|letter| letter.is_alphanumeric() || "-_.:/".contains(letter))
-    {
-        true => format!("{separator}{name}"),
-        false => format!("{separator}'{}'", name.replace('\'', r"'\''")),
     }
 }

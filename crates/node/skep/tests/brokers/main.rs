@@ -69,6 +69,7 @@ mod node_security;
 #[cfg(target_os = "linux")]
 mod one_address;
 mod overload;
+mod pauses;
 mod pollers;
 mod previous;
 mod purge;

@@ -37,6 +37,7 @@ impl Class {
             | Intent::Identity(_)
             | Intent::BatchOperationLifecycleManagement(_)
             | Intent::Clock(_)
+            | Intent::JobPause(_)
             | Intent::RetryBackoff(_)
             | Intent::Scale(_)
             | Intent::Settings(_)

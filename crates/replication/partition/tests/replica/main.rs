@@ -15,6 +15,7 @@ mod growth;
 mod job_waiters;
 mod key_floor;
 mod precedence;
+mod processing_pause;
 mod refused;
 mod replaced;
 mod sizes;

@@ -3,11 +3,13 @@
 
 use std::time::Duration;
 
+use skep_admin::record::Switch;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::{ChangeError, Register};
+use crate::Switches;
 use crate::state::State;
-use crate::{ExportingPhase, ExportingSwitch, Switches, switches};
+use crate::switches::{self, Phase};
 
 impl Register {
     /// The switches in effect.
@@ -52,51 +54,49 @@ impl Register {
             .collect()
     }
 
-    /// Pauses or resumes exporting. After a success, all connected brokers act on the change, and
-    /// no other becomes current without it. After a failure it is in effect here and spreads, but
-    /// never overrides a change that succeeds later.
-    pub async fn set_exporting(
+    /// Sets a switch. After a success, all connected brokers act on the change, and no other becomes
+    /// current without it. After a failure it is in effect here and spreads, but never overrides a
+    /// change that succeeds later.
+    pub async fn set_switch<P: Phase>(
         &self,
-        phase: ExportingPhase,
+        phase: P,
         now_ms: u64,
         time_limit: Duration,
     ) -> Result<(), ChangeError> {
         let deadline = Instant::now() + time_limit;
-        let Ok(Ok(exporting)) = timeout_at(deadline, self.commit(phase, now_ms)).await else {
+        let Ok(Ok(switch)) = timeout_at(deadline, self.commit(phase, now_ms)).await else {
             self.update(|state| {
-                let switch = &mut state.durable.switches.exporting;
+                let switch = P::switch(&mut state.durable.switches);
                 switch.unconfirmed_changes = switch.unconfirmed_changes.saturating_add(1);
-                (switch.phase, state.is_current) = (phase, true);
+                switch.phase = phase;
+                state.is_current |= P::RELEASES_EXPORTERS;
             });
             return Err(ChangeError::NoQuorum);
         };
-        let wanted = Switches {
-            exporting,
-            ..Switches::default()
-        };
+        let mut wanted = Switches::default();
+        *P::switch(&mut wanted) = switch;
         self.merge_switches(&wanted);
         let confirmed = self.until(|state| confirmation(state, &wanted).is_ok());
         let confirmed = timeout_at(deadline, confirmed).await;
         confirmed.or_else(|_| confirmation(&self.state.borrow(), &wanted))
     }
 
-    async fn commit(
-        &self,
-        phase: ExportingPhase,
-        now_ms: u64,
-    ) -> Result<ExportingSwitch, ChangeError> {
+    async fn commit<P: Phase>(&self, phase: P, now_ms: u64) -> Result<Switch<P>, ChangeError> {
         self.until(State::has_quorum).await;
-        let known = self.switches().exporting;
+        let known = *P::switch(&mut self.switches());
         // The time orders changes whose predecessors were lost with their volumes.
-        let after = |last: ExportingSwitch| ExportingSwitch {
+        let after = |last: Switch<P>| Switch {
             change_id: now_ms.max(last.max(known).change_id.saturating_add(1)),
             unconfirmed_changes: 0,
             phase,
         };
-        let changed = self.change(|it| it.switches.exporting = after(it.switches.exporting));
+        let changed = self.change(|it| {
+            let switch = P::switch(&mut it.switches);
+            *switch = after(*switch);
+        });
         match changed.await {
             Err(ChangeError::NoRecord) => Ok(after(known)),
-            changed => Ok(changed?.switches.exporting),
+            changed => Ok(*P::switch(&mut changed?.switches)),
         }
     }
 }

@@ -22,7 +22,7 @@ async fn set(world: &World, node: u32, phase: ExportingPhase) -> Result<(), Chan
     // The clocks disagree.
     let (register, now_ms) = (world.at(node), 1000 * u64::from(node));
     register
-        .set_exporting(phase, now_ms, Duration::from_secs(7))
+        .set_switch(phase, now_ms, Duration::from_secs(7))
         .await
 }
 

@@ -9,6 +9,7 @@ use skep_protocol::{Command, Key, Tenant};
 use smallvec::SmallVec;
 
 use super::turn::Turn;
+use crate::behaviours::job_pauses;
 use crate::limits::SKIPPED_PROCESSES_MAX;
 use crate::processing::{Processing, Result};
 use crate::tables::jobs::{self, ProcessQueue};
@@ -36,6 +37,9 @@ impl<'a> Rotation<'a> {
         key: Key,
     ) -> Result<Rotation<'a>> {
         let mut waiting = tenants(p, command, &wanted.job_type)?;
+        if let Some(paused) = job_pauses::tenants(p, &wanted.job_type)? {
+            waiting.retain(|tenant| !paused.contains(tenant.id()));
+        }
         waiting.sort_by_cached_key(|tenant| shuffled(tenant, key));
         let rights = command.rights.as_ref();
         Ok(Rotation {

@@ -7,7 +7,7 @@
 use skep_protocol::values::{self, GlobalPair};
 use skep_protocol::{
     ClusterVariableIntent, ConditionalSubscriptionIntent, DecisionIntent,
-    DecisionRequirementsIntent, FormIntent, GlobalListenerIntent, Intent, Key,
+    DecisionRequirementsIntent, FormIntent, GlobalListenerIntent, Intent, JobPauseIntent, Key,
     MessageStartEventSubscriptionIntent, ProcessIntent, RecordValue, ResourceIntent,
     RetryBackoffIntent, SignalSubscriptionIntent, Tenant,
 };
@@ -65,6 +65,13 @@ pub(super) fn write(p: &mut Processing, pair: &GlobalPair) -> Result<()> {
             let policy: values::RetryBackoff = decode(key, value)?;
             p.tenant = Tenant::from_stored(&policy.tenant);
             p.event(Key(policy.policy_key), RetryBackoffIntent::Updated, policy);
+        }
+        prefix::JOB_PAUSES => {
+            let pause: values::JobPause = decode(key, value)?;
+            p.tenant = Tenant::from_stored(&pause.tenant);
+            if pause.is_paused {
+                p.event(Key(pause.change_key), JobPauseIntent::Paused, pause);
+            }
         }
         prefix::GLOBAL_LISTENERS => {
             let listener: values::GlobalListener = decode(key, value)?;

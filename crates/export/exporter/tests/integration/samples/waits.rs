@@ -58,6 +58,11 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         key: 0,
         fields: text(r#"{"action":"TAKE_BACKUP","actorId":"ann"}"#),
     };
+    let pause = JobPause {
+        job_type: text("payment"),
+        is_global: true,
+        ..JobPause::default()
+    };
     vec![
         (TimerUpdateIntent::Updated.into(), update.into()),
         (RetryBackoffIntent::Updated.into(), policy.into()),
@@ -65,5 +70,6 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         (SettingsIntent::Updated.into(), settings.into()),
         (FactsIntent::Merged.into(), facts.into()),
         (AuditEntryIntent::Created.into(), entry.into()),
+        (JobPauseIntent::Paused.into(), pause.into()),
     ]
 }

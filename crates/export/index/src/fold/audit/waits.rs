@@ -1,4 +1,4 @@
-//! Audit entries of timer updates and retry back-off policies.
+//! Audit entries of timer updates, retry back-off policies and pauses of job types.
 //!
 //! They use Camunda's entity types, since some of its clients cannot read a page that contains an
 //! unknown one. The description says what was done.
@@ -38,6 +38,10 @@ pub(super) fn describe(fold: &mut Fold, record: &Record, about: &mut About<'_>) 
             "Retry back-off of '{}' set to {} ms, multiplied by {} up to {} ms",
             policy.job_type, policy.initial_delay, policy.multiplier, policy.max_delay
         ),
+        RecordValue::JobPause(pause) if pause.is_global => {
+            format!("Job type '{}' in all tenants", pause.job_type)
+        }
+        RecordValue::JobPause(pause) => format!("Job type '{}'", pause.job_type),
         _ => return Ok(()),
     };
     about.description = description.into();
