@@ -178,18 +178,25 @@ impl Merger {
     ) -> Result<Vec<Rest>, String> {
         let (own, mut found) = (ancestry_of(reader.0), Vec::new());
         let count = self.router.view.topology().partition_count();
-        let predecessors = own.predecessors().into_iter().map(|it| (it, true));
-        let substitutes = own.substitutes().into_iter().map(|it| (it, false));
-        for (other, is_related) in Vec::from_iter(predecessors.chain(substitutes)) {
+        // Only the first kind gives more than audit entries.
+        let (predecessors, substitutes) = (own.predecessors(), own.substitutes());
+        for other in [
+            &predecessors[..],
+            &own.rejected_predecessors(),
+            &substitutes,
+        ]
+        .concat()
+        {
+            let has_facts = predecessors.contains(&other);
             let partition_count = own.fewest_partitions_after(other).unwrap_or(count);
             let read = |abandoned| self.read(abandoned, (reader, partition_count), recorded);
-            let abandoned = match is_related {
-                true => own.abandoned(other).await.map_err(text)?,
-                false => Some(own.whole(other).await.map_err(text)?),
+            let abandoned = match substitutes.contains(&other) {
+                true => Some(own.whole(other).await.map_err(text)?),
+                false => own.abandoned(other).await.map_err(text)?,
             };
             if let Some(abandoned) = abandoned {
                 let (facts, rest) = read(abandoned).await?;
-                for piece in facts.into_pieces().into_iter().filter(|_| is_related) {
+                for piece in facts.into_pieces().into_iter().filter(|_| has_facts) {
                     let piece = lacking(&self.router, reader, piece).await;
                     if piece != Facts::default() {
                         merge(&self.router, reader, piece).await?;

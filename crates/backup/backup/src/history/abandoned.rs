@@ -90,20 +90,41 @@ impl Recorded {
 impl Ancestry {
     /// The earlier logs of the same cluster, the newest first.
     pub fn predecessors(&self) -> Vec<&Timeline> {
-        self.earlier(|own, _, root| root == own)
+        self.earlier(|own, other, root| root == own && !self.is_forked(other))
+    }
+
+    /// The logs of the same cluster that a choice has rejected, although an ancestor of this one had
+    /// replaced them. A choice rejects all other logs, also those that were never part of the fork.
+    pub fn rejected_predecessors(&self) -> Vec<&Timeline> {
+        let ancestors = self.chain(&self.log).into_iter().skip(1);
+        let mut restored = ancestors.filter(|one| one.origin.is_some());
+        let before = restored.next().map_or(0, |one| one.number);
+        self.earlier(|own, other, root| {
+            root == own && self.is_forked(other) && other.number < before
+        })
+    }
+
+    /// Whether it is on the open or rejected side of a fork. That may be a test copy, whose deletions
+    /// must not reach production.
+    fn is_forked(&self, one: &Timeline) -> bool {
+        // An empty start marks the log before it, which was production until then.
+        let next = self.history.get(one.number + 1);
+        one.mark.is_some() && next.is_none_or(|next| next.cause != Cause::EmptyStart)
     }
 
     /// The logs of other clusters that have run in place of this one, where either has started empty.
     pub fn substitutes(&self) -> Vec<&Timeline> {
         self.earlier(|own, other, root| {
             let later = if root.number > own.number { root } else { own };
-            root != own && other.number > own.number && later.cause == Cause::EmptyStart
+            root != own
+                && other.number > own.number
+                && later.cause == Cause::EmptyStart
+                && !self.is_forked(other)
         })
     }
 
     /// The earlier logs that `is_related` accepts, given the root of this one, their last timeline and
-    /// its root. The side of a fork that nobody has chosen may be a test copy, whose deletions must
-    /// not reach production.
+    /// its root.
     fn earlier(
         &self,
         is_related: impl Fn(&Timeline, &Timeline, &Timeline) -> bool,
@@ -113,15 +134,9 @@ impl Ancestry {
             return Vec::new();
         };
         let root = |of| history.descent(of).last().unwrap_or(of);
-        // An empty start marks the log before it, which was production until then.
-        let is_lost = |one: &Timeline| {
-            let next = history.get(one.number + 1);
-            next.is_some_and(|next| next.cause == Cause::EmptyStart)
-        };
         let earlier = history.all().iter().rev().filter(|one| {
             one.number < own.number
                 && history.last_of(&one.log) == Some(one)
-                && (one.mark.is_none() || is_lost(one))
                 && is_related(root(own), one, root(one))
         });
         earlier.collect()
@@ -269,5 +284,47 @@ impl Abandoned {
             end,
             gap: reader.gap(),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use skep_admin::BranchMark;
+    use skep_blob::MemoryBlobStore;
+
+    use super::*;
+    use crate::history::{History, Origin};
+
+    #[test]
+    fn a_choice_spares_the_logs_that_an_ancestor_has_replaced() {
+        let mut history = History::default();
+        history.push(Timeline::new(Cause::Start, "first", 0));
+        for (log, from) in [("second", "first"), ("third", "first"), ("chosen", "third")] {
+            let origin = Origin {
+                backup_id: BackupId::new(1),
+                cut: 0,
+                from: Some(from.to_owned()),
+                partition_count: 1,
+            };
+            history.push(Timeline {
+                origin: Some(origin),
+                ..Timeline::new(Cause::Restore, log, 0)
+            });
+        }
+        history.set_marks(|one| (one.log != "chosen").then_some(BranchMark::Rejected));
+        let ancestry = Ancestry {
+            store: Arc::new(MemoryBlobStore::new()),
+            history,
+            log: "chosen".to_owned(),
+            partition: PartitionId(1),
+        };
+        assert!(ancestry.predecessors().is_empty());
+        let spared = ancestry.rejected_predecessors().into_iter();
+        assert_eq!(
+            Vec::from_iter(spared.map(|it| &it.log)),
+            ["second", "first"]
+        );
     }
 }
