@@ -32,7 +32,7 @@ impl World {
     /// Waits for a condition, restarting brokers that exit. After a disaster, it also follows the
     /// advice in their health.
     pub fn attend<T>(&mut self, mut condition: impl FnMut(&mut World) -> Check<T>) -> Check<T> {
-        let mut waiting_since = Instant::now();
+        let (mut waiting_since, had_discarded) = (Instant::now(), self.faults.has_discarded);
         let result = eventually(|| {
             self.incident.reports.extend(self.primary.supervise()?);
             // Each part of a store, encrypted or not, has its own owner.
@@ -51,6 +51,10 @@ impl World {
             }
             condition(self)
         });
+        if result.is_err() && self.faults.has_discarded != had_discarded {
+            // Replicas may have copied the damage from each other, and a backup finds it on each.
+            return self.attend(condition);
+        }
         result.inspect_err(|_| println!("    health: {:#?}", self.primary.problems()))
     }
 
