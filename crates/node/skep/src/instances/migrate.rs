@@ -27,7 +27,7 @@ pub struct MigrateArguments {
     instances: ChangeArguments,
 }
 
-fn mapping(text: &str) -> Result<(String, String), String> {
+pub(super) fn mapping(text: &str) -> Result<(String, String), String> {
     let pair = text
         .split_once('=')
         .filter(|(from, to)| !from.is_empty() && !to.is_empty());

@@ -7,6 +7,7 @@ mod arguments;
 mod change;
 mod list;
 mod migrate;
+mod modify;
 mod selection;
 mod tree;
 mod wait_hints;
@@ -18,6 +19,7 @@ use clap::Subcommand;
 pub use self::arguments::ListArguments;
 use self::arguments::{ChangeArguments, ShowArguments};
 use self::migrate::MigrateArguments;
+use self::modify::ModifyArguments;
 use crate::addressing::Target;
 use crate::client::{self, StartArguments};
 use crate::failure::Failure;
@@ -60,6 +62,14 @@ Examples:
 Instances are selected as for 'skep instances cancel'. An element is mapped to the one with the same id, type
 and parent. A waiting event without a target is unsubscribed, and a timer without one starts anew.";
 
+const MODIFY_HELP: &str = "\
+Examples:
+  skep instances modify order at:collect-money --move collect-money=ship-goods --dry-run
+  skep instances modify 2251799813685249 --move ship-goods=collect-money
+
+Instances are selected as for 'skep instances cancel'. The source element is terminated with its job,
+task or incident, and without its output mappings. Variables of the process stay as they are.";
+
 /// The verbs of `skep instances`.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
@@ -80,6 +90,9 @@ pub enum Verb {
     /// Migrate instances to another version of their process.
     #[command(after_help = MIGRATE_HELP)]
     Migrate(MigrateArguments),
+    /// Move the tokens of instances to other elements.
+    #[command(after_help = MODIFY_HELP)]
+    Modify(ModifyArguments),
     /// Delete the history of ended instances, which are selected as for 'skep instances cancel'.
     Delete(ChangeArguments),
 }
@@ -95,6 +108,7 @@ pub async fn run(target: &Target, noun: Noun<Verb, ListArguments>) -> Result<(),
         Some(Verb::Suspend(it)) => return change::suspend(target, &it).await,
         Some(Verb::Resume(it)) => return change::resume(target, &it).await,
         Some(Verb::Migrate(it)) => return migrate::migrate(target, &it).await,
+        Some(Verb::Modify(it)) => return modify::modify(target, &it).await,
         Some(Verb::Delete(it)) => return change::delete(target, &it).await,
     };
     let api = Api::of_tenant(target, &arguments.tenant).await?;

@@ -1,8 +1,9 @@
-//! The commands that suspend, resume, migrate, signal and delete.
+//! The commands that suspend, resume, modify, migrate, signal and delete.
 
 use serde_json::json;
 
 use super::{Site, key_of};
+use crate::common::text_of;
 use crate::sinks::eventually;
 
 /// Deploys a version of `hive`, which waits at a signal event with this id.
@@ -26,6 +27,43 @@ fn only_selected_instances_are_suspended_and_resumed() {
     assert_eq!(site.json(&["instances", "suspended"]).len(), 2);
     site.skep(&["instances", "resume", &keys[0]]);
     assert_eq!(key_of(&site.json(&["instances", "suspended"])[0]), keys[1]);
+}
+
+#[test]
+fn tokens_are_moved_only_where_there_are_some() {
+    let site = Site::new();
+    crate::history_segments::deploy(&site.place);
+    let keys = [(); 3].map(|()| site.start("order", json!({})));
+    let run = |words: &str| site.place.run(&Vec::from_iter(words.split(' ')));
+    let modify = |selection: &str| {
+        let output = run(&format!(
+            "instances modify {selection} --move collect-money=ship-goods"
+        ));
+        (output.status.code().unwrap(), text_of(&output))
+    };
+    let moved = || site.json(&["instances", "at:ship-goods"]).len();
+    let (_, told) = modify("order --dry-run");
+    assert!(
+        told.contains("Would modify 3 instances") && moved() == 0,
+        "{told}"
+    );
+    assert_eq!((modify(&keys[0]).0, moved()), (0, 1));
+    let (code, told) = modify(&keys[0]);
+    assert!(
+        code == 6 && told.contains("no token at collect-money"),
+        "{told}"
+    );
+    let (_, told) = modify("order at:collect-money --yes");
+    assert!(
+        told.contains("Modified 2 instances") && moved() == 3,
+        "{told}"
+    );
+
+    let unknown = run(&format!(
+        "instances modify {} --move ship-goods=nowhere",
+        keys[0]
+    ));
+    assert!(!unknown.status.success() && text_of(&unknown).contains("nowhere"));
 }
 
 #[test]
