@@ -47,7 +47,7 @@ Develop
   deploy, start, work          deploy models, start instances, work on jobs
   publish, signal, feel        send a message or a signal; evaluate FEEL
 Inspect and repair
-  instances                    list, show, cancel, suspend, migrate, modify, delete
+  instances                    list, show, cancel, migrate, modify, delete
   incidents, variables         list and retry; list and set
   jobs, workers, backoff       what waits for a worker, and when it is retried
   tasks, messages, timers      what waits for a person, a message or a time

@@ -10,7 +10,7 @@ use crate::addressing::Target;
 use crate::credentials::segment;
 use crate::failure::Failure;
 use crate::options::tenant;
-use crate::output;
+use crate::output::Output;
 use crate::rest::pager::ALL;
 use crate::rest::{Api, Refusal, text_of};
 use crate::text::{argument, counted, line};
@@ -24,6 +24,8 @@ pub struct Scope {
     /// Only in this tenant [default: all tenants]
     #[arg(long, value_name = "ID", value_parser = tenant)]
     tenant: Option<String>,
+    #[command(flatten)]
+    output: Output,
 }
 
 /// The command that ends the pause of an item of the search for job types, if it has one.
@@ -56,7 +58,7 @@ impl Scope {
     pub async fn pause(&self, target: &Target) -> Result<(), Failure> {
         let api = Api::connect(target).await?;
         self.send(&api, Method::PUT).await??;
-        output::print_line(format_args!("Paused {}", self.described()))?;
+        self.report("Paused", true)?;
         // The pause is in effect, whether or not the caller may search.
         let Ok(mut items) = self.items(&api).await else {
             return Ok(());
@@ -68,7 +70,7 @@ impl Scope {
         });
         let activated = items.iter().filter_map(|item| item["activated"].as_u64());
         if let activated @ 1.. = activated.sum() {
-            output::print_line(format_args!(
+            self.output.print_line(format_args!(
                 "Workers still have {}, which they can complete. To prevent that, stop them",
                 counted(activated, "job")
             ))?;
@@ -89,18 +91,22 @@ impl Scope {
         let api = Api::connect(target).await?;
         let resumed = self.send(&api, Method::DELETE).await?;
         if resumed.is_ok() {
-            output::print_line(format_args!("Ended the pause of {}", self.described()))?;
+            self.report("Ended the pause of", false)?;
         }
         eprint!("{}", notes(&self.items(&api).await.unwrap_or_default()));
         Ok(resumed?)
     }
 
-    fn described(&self) -> String {
+    fn report(&self, done: &str, is_paused: bool) -> Result<(), Failure> {
+        let result =
+            json!({"jobType": self.job_type, "tenantId": self.tenant, "isPaused": is_paused});
+        self.output.result(&result)?;
+        let tenants = match &self.tenant {
+            Some(id) => format!("tenant {id}"),
+            None => "all tenants".to_owned(),
+        };
         let job_type = line(&self.job_type);
-        match &self.tenant {
-            Some(id) => format!("job type {job_type} in tenant {id}"),
-            None => format!("job type {job_type} in all tenants"),
-        }
+        (self.output).print_line(format_args!("{done} job type {job_type} in {tenants}"))
     }
 
     async fn send(&self, api: &Api, method: Method) -> Result<Result<(), Refusal>, Failure> {
