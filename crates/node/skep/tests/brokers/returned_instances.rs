@@ -284,6 +284,8 @@ fn consumed_messages_are_restored_with_or_without_an_index() {
         let (mut place, port) = archiving();
         place.set("ZEEBE_BROKER_INDEX_ENABLED", has_index);
         let broker = place.start();
+        // A base backup that came later would be the latest backup.
+        crate::restore_preview::await_archive(&place);
         place.skep(&["deploy", "calling.bpmn"]);
         place.insist(&["backup", "take", "--wait"]);
         let keys = ["a", "a", "b", "b"].map(|id| {
