@@ -46,6 +46,8 @@ requests! {
     MigrationPlan {
         target_process_definition_key: Key,
         mapping_instructions: Vec<Mapping>,
+        /// Whether jobs and timers that the target defines differently are replaced.
+        renew: bool,
     }
     /// Which process instances to modify, and how.
     BatchModification {
@@ -177,6 +179,7 @@ pub async fn migrate(asked: Asked, Filtered(sent, stray): Filtered<BatchMigratio
     let rest = BatchOperationCreation {
         target_process_definition_key: plan.target_process_definition_key.0,
         mapping_instructions: mapping(plan.mapping_instructions),
+        renews: plan.renew,
         ..Default::default()
     };
     let items = (Entity::ProcessInstance, &sent.filter, stray);

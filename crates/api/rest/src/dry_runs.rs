@@ -37,6 +37,9 @@ answers! {
         waits_ended: Vec<PreviewedWait>,
         /// What would be waited for from then on.
         waits_begun: Vec<PreviewedWait>,
+        /// Jobs and timers that the target of a migration defines differently. They keep their old
+        /// definition unless it renews them.
+        waits_outdated: Vec<OutdatedWait>,
         incidents_created: Vec<PreviewedIncident>,
         incidents_resolved: Vec<PreviewedIncident>,
         /// Variables that would be created or changed.
@@ -78,6 +81,14 @@ answers! {
         element_type: &'static str,
         element_instance_key: Option<Key>,
         process_instance_key: Option<Key>,
+    }
+    /// A job or timer that the target of a migration defines differently.
+    OutdatedWait {
+        wait: PreviewedWait,
+        /// `TYPE`, `HEADERS` or `RETRIES` of a job; `DEFINITION` of a timer.
+        differences: Vec<String>,
+        /// The job type as it is in the target model.
+        target_job_type: Option<String>,
     }
     /// An incident.
     PreviewedIncident {
@@ -219,6 +230,7 @@ fn shown(preview: preview::Preview) -> CommandPreview {
         changes: preview.changes.into_iter().map(change).collect(),
         waits_ended: preview.waits_ended.into_iter().map(wait).collect(),
         waits_begun: preview.waits_begun.into_iter().map(wait).collect(),
+        waits_outdated: preview.outdated.into_iter().map(outdated).collect(),
         incidents_created: preview
             .incidents_created
             .into_iter()
@@ -283,6 +295,14 @@ fn wait(wait: preview::Wait) -> PreviewedWait {
         element_name: present(place.element_name),
         element_instance_key: existing(place.element_instance_key),
         process_instance_key: existing(place.process_instance_key),
+    }
+}
+
+fn outdated(outdated: preview::OutdatedWait) -> OutdatedWait {
+    OutdatedWait {
+        wait: wait(outdated.wait),
+        differences: outdated.differences,
+        target_job_type: present(outdated.target_job_type),
     }
 }
 

@@ -60,6 +60,8 @@ requests! {
     Migration {
         target_process_definition_key: Key,
         mapping_instructions: Vec<Mapping>,
+        /// Whether jobs and timers that the target defines differently are replaced.
+        renew: bool,
         operation_reference: Option<i64>,
     }
     /// An element and its counterpart in the other process.
@@ -226,6 +228,7 @@ pub async fn migrate(asked: Asked, sent: Migration) -> Result<Done, Problem> {
                 target_element_id: mapping.target_element_id,
             })
             .collect(),
+        renews: sent.renew,
     };
     execute(&asked, instances::migration_of(migration), terms).await
 }

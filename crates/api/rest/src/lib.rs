@@ -23,6 +23,7 @@ mod cluster_variables;
 mod conditionals;
 mod console;
 mod decisions;
+mod deployments;
 mod documents;
 mod dropped_work;
 mod dry_runs;

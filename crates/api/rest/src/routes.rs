@@ -13,10 +13,11 @@ use crate::route::Route;
 use crate::search;
 use crate::{
     activation, ad_hoc, agents, backup_checks, backup_history, backups, batches, brokers, clock,
-    cluster, cluster_backups, cluster_state, cluster_variables, conditionals, decisions, documents,
-    elements, expressions, global_listeners, identity, instances, job_pauses, jobs, joins, live,
-    messages, modification, openapi, rebalance, recovery, resources, restoration, restoration_jobs,
-    retry_backoffs, secrets, skipped_workers, standby, timers, usage, user_tasks, whole_cluster,
+    cluster, cluster_backups, cluster_state, cluster_variables, conditionals, decisions,
+    deployments, documents, elements, expressions, global_listeners, identity, instances,
+    job_pauses, jobs, joins, live, messages, modification, openapi, rebalance, recovery, resources,
+    restoration, restoration_jobs, retry_backoffs, secrets, skipped_workers, standby, timers,
+    usage, user_tasks, whole_cluster,
 };
 
 /// All routes.
@@ -103,6 +104,8 @@ fn operations() -> Vec<Route> {
     const PUT: Method = Method::PUT;
     vec![
         Route::new(POST, "/deployments", All(R::Resource, P::Create), "Deploy processes, decisions, forms and other files", resources::deploy),
+        Route::new(GET, "/deployments", All(R::Resource, P::Read), "List deployments, the newest first", deployments::list).queried(&["before"]),
+        Route::new(POST, "/deployments/{deploymentKey}/withdrawal", Handler(R::Resource, P::DeleteProcess), "Undo a deployment: delete all that it has created", deployments::withdraw).queried(&[DRY_RUN]),
         Route::new(POST, "/resources/{resourceKey}/deletion", Engine(R::Resource, P::DeleteProcess), "Delete a process, a file's decisions, a form or another file", resources::delete),
         Route::new(GET, "/process-instances/{processInstanceKey}/waiting-joins", Engine(R::ProcessDefinition, P::ReadProcessInstance), "List the joining gateways at which tokens wait", joins::waiting),
         Route::new(POST, "/process-instances/{processInstanceKey}/modification", Engine(R::ProcessDefinition, P::ModifyProcessInstance), "Activate, terminate and move elements", modification::modify).queried(&[DRY_RUN]),

@@ -32,6 +32,8 @@ features! {
     Facts = V6,
     /// Pauses of job types, and of all processing.
     Pauses = V6,
+    /// Deployments that are undone, and migrations that renew jobs and timers.
+    Rollbacks = V6,
 }
 
 impl FeatureLevel {

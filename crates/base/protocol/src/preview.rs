@@ -41,6 +41,12 @@ pub struct Preview {
     /// For a COMMAND_DISTRIBUTION command: the channels with unacknowledged commands.
     #[prost(message, repeated, tag = "10")]
     pub backlogs: Vec<Backlog>,
+    /// Jobs and timers that the target of a migration defines differently.
+    #[prost(message, repeated, tag = "11")]
+    pub outdated: Vec<OutdatedWait>,
+    /// Whole deployments, the newest first: the answer to RESOURCE FETCH.
+    #[prost(message, repeated, tag = "12")]
+    pub deployed: Vec<DeployedVersion>,
     /// Gateways with waiting tokens: the answer to ACTIVATE_ELEMENT with a process instance's key.
     #[prost(message, repeated, tag = "15")]
     pub waiting_joins: Vec<WaitingJoin>,
@@ -203,6 +209,79 @@ pub struct Wait {
     /// Name of that event in the model; empty if it has none.
     #[prost(string, tag = "6")]
     pub event_name: String,
+}
+
+/// A job or timer that the target of a migration defines differently.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct OutdatedWait {
+    /// The job or timer as it is now, at its element in the target.
+    #[prost(message, required, tag = "1")]
+    pub wait: Wait,
+    /// What differs, with the names of the REST API.
+    #[prost(string, repeated, tag = "2")]
+    pub differences: Vec<String>,
+    /// The job type in the target model; empty for a timer.
+    #[prost(string, tag = "3")]
+    pub target_job_type: String,
+}
+
+/// What a deployment can create, with the names of the REST API.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, prost::Enumeration)]
+#[repr(i32)]
+pub enum DeployedKind {
+    Process = 0,
+    DecisionRequirements = 1,
+    Decision = 2,
+    Form = 3,
+    Resource = 4,
+}
+
+impl DeployedKind {
+    /// Name in the REST API.
+    pub const fn name(self) -> &'static str {
+        match self {
+            DeployedKind::Process => "PROCESS",
+            DeployedKind::DecisionRequirements => "DECISION_REQUIREMENTS",
+            DeployedKind::Decision => "DECISION",
+            DeployedKind::Form => "FORM",
+            DeployedKind::Resource => "RESOURCE",
+        }
+    }
+}
+
+/// A version that a deployment has created. The state has it for deployments that are undone.
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct DeployedVersion {
+    /// The deployment.
+    #[prost(int64, tag = "1")]
+    pub deployment_key: i64,
+    /// Its tenant in stored form.
+    #[prost(string, tag = "2")]
+    pub tenant: String,
+    /// What it is.
+    #[prost(enumeration = "DeployedKind", tag = "3")]
+    pub kind: i32,
+    /// Its key.
+    #[prost(int64, tag = "4")]
+    pub key: i64,
+    /// Its id.
+    #[prost(string, tag = "5")]
+    pub id: String,
+    /// Its number.
+    #[prost(int32, tag = "6")]
+    pub version: i32,
+    /// Its version tag; empty if there is none.
+    #[prost(string, tag = "7")]
+    pub version_tag: String,
+    /// Whether nothing new can use it.
+    #[prost(bool, tag = "8")]
+    pub is_withdrawn: bool,
+    /// The latest available version of its id apart from this one. Not stored.
+    #[prost(int32, optional, tag = "9")]
+    pub replacement: Option<i32>,
+    /// The same among the versions with its tag. Not stored.
+    #[prost(int32, optional, tag = "10")]
+    pub tag_replacement: Option<i32>,
 }
 
 /// An incident.

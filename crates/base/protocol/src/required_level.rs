@@ -10,6 +10,9 @@ impl Command {
             RecordValue::Checkpoint(checkpoint) if checkpoint.base > 0 => {
                 Some(Feature::BaseBackups)
             }
+            RecordValue::ResourceDeletion(it) if it.is_undo => Some(Feature::Rollbacks),
+            RecordValue::ProcessInstanceMigration(it) if it.renews => Some(Feature::Rollbacks),
+            RecordValue::BatchOperationCreation(it) if it.renews => Some(Feature::Rollbacks),
             _ => feature_of_intent(self.intent),
         }
     }

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use skep_protocol::access::{IdSet, Permission, ResourceType, Rights};
+use skep_protocol::preview::OutdatedWait;
 use skep_protocol::{
     Actor, Command, Feature, Hierarchy, Intent, Key, OperationReference, PartitionId, Position,
     Record, RecordType, RecordValue, Rejection, RequestId, Response, ResponseResult, Tenant,
@@ -112,6 +113,8 @@ pub(crate) struct Processing<'a> {
     pub rights: Option<Arc<Rights>>,
     /// The request to answer for the current command.
     pub request: Option<RequestId>,
+    /// The jobs and timers that a migration has found outdated, by key, for its preview.
+    pub outdated: Vec<(Key, OutdatedWait)>,
     /// Where the evaluated command was stored, if an earlier evaluation has left it.
     continuation: Option<Position>,
 }
@@ -150,6 +153,7 @@ impl<'a> Processing<'a> {
             tenant: Tenant::default(),
             rights: None,
             request: None,
+            outdated: Vec::new(),
             continuation: None,
         }
     }

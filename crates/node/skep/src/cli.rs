@@ -15,9 +15,9 @@ use crate::configuration::ConfigArguments;
 use crate::connection::{Connected, ConnectionArguments};
 use crate::noun::Noun;
 use crate::{
-    audit, backoff, backup, broker, cluster, decisions, definitions, dev, evaluate, exporters,
-    forms, identity, import, incidents, init, instances, jobs, messages, processes, restore,
-    standby, tasks, timers, variables, workers,
+    audit, backoff, backup, broker, cluster, decisions, definitions, deployments, dev, evaluate,
+    exporters, forms, identity, import, incidents, init, instances, jobs, messages, processes,
+    restore, standby, tasks, timers, variables, workers,
 };
 
 /// A workflow broker that Zeebe's clients use unmodified, with backup and restore at its heart.
@@ -52,6 +52,7 @@ Inspect and repair
   jobs, workers, backoff       what waits for a worker, and when it is retried
   tasks, messages, timers      what waits for a person, a message or a time
   processes, decisions, forms  what is deployed
+  deployments                  list them, or undo one
 Operate
   broker, gateway              run a node with your configuration
   status, cluster, standby     health; scaling and repair; a second site
@@ -106,6 +107,8 @@ pub enum Command {
     /// Evaluate a FEEL expression.
     #[command(after_help = evaluate::FEEL_HELP)]
     Feel(Connected<evaluate::FeelArguments>),
+    /// List deployments, or undo one.
+    Deployments(Connected<Noun<deployments::Verb, deployments::ListArguments>>),
     /// List or delete deployed processes.
     Processes(Connected<Noun<processes::Verb, processes::ListArguments>>),
     /// List, evaluate or delete deployed decisions.

@@ -43,6 +43,7 @@ mod consent;
 mod credentials;
 mod decisions;
 mod definitions;
+mod deployments;
 mod dev;
 mod dev_folder;
 mod dialler;
@@ -149,6 +150,7 @@ async fn dispatch(Line { command, intent }: Line) -> Result<(), Failure> {
         Command::Publish(it) => at_target(it, intent, client::publish).await,
         Command::Signal(it) => at_target(it, intent, client::signal).await,
         Command::Feel(it) => at_target(it, intent, evaluate::expression).await,
+        Command::Deployments(it) => at_target(it, intent, deployments::run).await,
         Command::Processes(it) => at_target(it, intent, processes::run).await,
         Command::Decisions(it) => at_target(it, intent, decisions::run).await,
         Command::Forms(it) => at_target(it, intent, forms::run).await,

@@ -256,6 +256,7 @@ pub async fn migrate(
                 target_element_id: instruction.target_element_id,
             })
             .collect(),
+        renews: false,
     };
     instances::migrate(gateway, migration, terms).await?;
     Ok(MigrateProcessInstanceResponse {})

@@ -671,6 +671,7 @@ async fn a_migration_arrives_whole() {
             source_element_id: "a".to_owned(),
             target_element_id: "b".to_owned(),
         }],
+        renews: false,
     };
     let intent = ProcessInstanceMigrationIntent::Migrate;
     let command = Command::new(Key(process_instance_key), intent, migration);

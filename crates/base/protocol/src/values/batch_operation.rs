@@ -136,6 +136,9 @@ pub struct BatchOperationCreation {
     /// The deleted definition whose history the items are.
     #[prost(message, optional, boxed, tag = "15")]
     pub history_of: Option<Box<HistoryDeletion>>,
+    /// For a migration: whether jobs and timers that the target defines differently are replaced.
+    #[prost(bool, tag = "17")]
+    pub renews: bool,
 }
 
 impl BatchOperationCreation {

@@ -73,6 +73,9 @@ pub struct ResourceDeletion {
     /// In events: the batch operation that deletes the history, if it begins at once.
     #[prost(int64, optional, tag = "9")]
     pub batch_operation_key: Option<i64>,
+    /// Whether its deployment is undone, and goes on listing it.
+    #[prost(bool, tag = "10")]
+    pub is_undo: bool,
 }
 
 /// The modification of a process instance.
@@ -170,6 +173,9 @@ pub struct ProcessInstanceMigration {
     /// Which source element becomes which target element.
     #[prost(message, repeated, tag = "3")]
     pub mapping_instructions: Vec<MappingInstruction>,
+    /// Whether jobs and timers that the target defines differently are replaced.
+    #[prost(bool, tag = "4")]
+    pub renews: bool,
 }
 
 /// A source element and its target element.

@@ -24,7 +24,7 @@ use skep_state::{StateError, Txn};
 
 use super::{Engine, Failure, Input, Watched, accept, evaluate, unknown};
 use crate::access::{self, Refusal};
-use crate::behaviours::banned;
+use crate::behaviours::{banned, deployed_versions};
 use crate::past::PastInstance;
 use crate::processing::Processing;
 use crate::processors::{batch_operation_execution, identity};
@@ -50,7 +50,8 @@ impl Engine {
     /// the command has. A COMMAND_DISTRIBUTION command asks how far the other partitions have applied
     /// the commands of this one. A signal is only checked against the rights of its sender.
     /// A MESSAGE_SUBSCRIPTION command asks whether the message with its key is still queued, and a
-    /// MESSAGE command whether its id is free.
+    /// MESSAGE command whether its id is free. A RESOURCE command lists the deployments before the
+    /// one that it names.
     ///
     /// # Errors
     /// If the state cannot be read. The caller must stop the replica.
@@ -147,6 +148,10 @@ fn look_up(
     }
     Ok(Some(match &command.value {
         RecordValue::CommandDistribution(_) => Ok(backlogs(txn)?),
+        RecordValue::Resource(bound) => {
+            let rights = command.rights.as_deref();
+            Ok(deployed_versions::list(txn, bound.deployment_key, rights)?)
+        }
         RecordValue::Message(message) if !message.message_id.is_empty() => {
             match messages::is_duplicate(txn, &command.tenant, message)? {
                 true => Err(crate::processors::message::duplicate(message)),

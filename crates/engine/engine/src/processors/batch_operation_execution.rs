@@ -161,6 +161,7 @@ pub(crate) fn command_for(
                 process_instance_key: item.0,
                 target_process_definition_key: creation.target_process_definition_key,
                 mapping_instructions: creation.mapping_instructions.clone(),
+                renews: creation.renews,
             };
             Command::new(item, ProcessInstanceMigrationIntent::Migrate, value)
         }

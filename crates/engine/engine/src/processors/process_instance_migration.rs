@@ -2,7 +2,8 @@
 //!
 //! Every element instance becomes an instance of the target element in the mapping. Jobs, user
 //! tasks, variables, incidents and subscriptions keep their keys and contents; only their elements
-//! change. Tokens that wait at joining gateways go along.
+//! change. Tokens that wait at joining gateways go along. On request, jobs and timers that the
+//! target defines differently are [replaced](renewals).
 //!
 //! Everything is checked before the first change.
 
@@ -10,6 +11,7 @@ mod catch_events;
 mod checks;
 mod compensations;
 mod joins;
+mod renewals;
 mod starts;
 mod subscriptions;
 mod tasks;
@@ -45,6 +47,8 @@ struct Migration {
     new_tasks: BTreeMap<Key, Properties>,
     /// The compensation subscriptions, by active scope.
     compensations: BTreeMap<Key, Vec<compensations::Planned>>,
+    /// What replaces outdated jobs and timers, by element instance.
+    renewals: BTreeMap<Key, renewals::Renewal>,
 }
 
 impl Migration {
@@ -150,6 +154,7 @@ fn check(
         new_tasks: BTreeMap::new(),
         starting: BTreeSet::new(),
         compensations: BTreeMap::new(),
+        renewals: BTreeMap::new(),
     };
     let instances = instance_tree::all(p, root)?;
     for instance in &instances {
@@ -169,6 +174,10 @@ fn check(
         }
         match compensations::plan(p, &migration, instance)? {
             Ok(plan) => migration.compensations.insert(instance.key, plan),
+            Err(rejection) => return Ok(Err(rejection)),
+        };
+        match renewals::prepare(p, &migration, instance, value.renews)? {
+            Ok(renewal) => migration.renewals.insert(instance.key, renewal),
             Err(rejection) => return Ok(Err(rejection)),
         };
         match tasks::prepare(p, &migration, instance)? {
@@ -237,6 +246,7 @@ fn migrate_instance(
     }
     compensations::migrate(p, migration, before.key);
     subscriptions::migrate(p, migration, before, &instance)?;
+    renewals::apply(p, &migration.renewals[&before.key], &instance)?;
     joins::migrate(p, migration, before, &instance)
 }
 

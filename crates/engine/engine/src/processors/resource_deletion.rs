@@ -4,7 +4,7 @@
 use skep_protocol::values::BatchOperationType;
 use skep_protocol::{Command, Key, RecordValue, Rejection, ResourceDeletionIntent, values};
 
-use crate::behaviours::{deletions, distribution};
+use crate::behaviours::{deletions, deployed_versions, distribution};
 use crate::processing::{Processing, Result};
 use crate::processors::process_deletion;
 
@@ -47,6 +47,9 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         ..deletion.clone()
     };
     p.event(key, ResourceDeletionIntent::Deleting, event.clone());
+    if deletion.is_undo && !deletion.is_distributed {
+        deployed_versions::withdraw(p, &deletable)?;
+    }
     deletions::delete(p, deletable, deletion)?;
     if is_decision && !deletion.is_distributed {
         let kind = BatchOperationType::DeleteDecisionInstance;

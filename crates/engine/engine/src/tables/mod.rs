@@ -58,6 +58,7 @@ pub mod timers;
 pub mod user_tasks;
 pub mod variables;
 pub(crate) mod versions;
+pub(crate) mod withdrawn_versions;
 
 use prost::Message;
 use skep_protocol::names::NAME_BYTES_MAX;
@@ -291,6 +292,8 @@ tables! {
         pub const BACKUPS: u8 = 83;
         /// Deleted processes that other partitions may still have.
         pub const DRAINING_PROCESSES: u8 = 85;
+        /// What the deployments that are undone had created: (key of the version).
+        pub const WITHDRAWN_VERSIONS: u8 = 161;
         /// The number of partitions after a growth, and the progress of the copy to the new ones.
         pub const GROWTH: u8 = 87;
         /// Batch operations, as they were created.

@@ -380,6 +380,7 @@ fn migrated_subscription_belongs_to_the_target_process() {
                 source_element_id: "catch".to_owned(),
                 target_element_id: "catch".to_owned(),
             }],
+            renews: false,
         };
         let migrate = Command::new(instance, ProcessInstanceMigrationIntent::Migrate, migration);
         world.client(1, migrate.clone()).unwrap();

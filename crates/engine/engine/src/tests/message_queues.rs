@@ -250,6 +250,7 @@ fn migrated_subscription_keeps_its_queue() {
         process_instance_key: instance.0,
         target_process_definition_key: target.unwrap().0,
         mapping_instructions: vec![same("a"), same("b")],
+        renews: false,
     };
     let migrate = Command::new(instance, ProcessInstanceMigrationIntent::Migrate, migration);
     world.client(2, migrate).unwrap();

@@ -216,6 +216,7 @@ fn migrated_instance_uses_the_deployment_of_its_target() {
             source_element_id: "call".to_owned(),
             target_element_id: "call".to_owned(),
         }],
+        renews: false,
     };
     let intent = skep_protocol::ProcessInstanceMigrationIntent::Migrate;
     harness.ask(Command::new(instance, intent, value)).unwrap();

@@ -189,6 +189,7 @@ fn migration_shows_every_element_that_moves() {
         process_instance_key: instance.0,
         target_process_definition_key: latest(&harness).0,
         mapping_instructions: vec![mapping],
+        renews: false,
     };
     let intent = ProcessInstanceMigrationIntent::Migrate;
     let preview = harness

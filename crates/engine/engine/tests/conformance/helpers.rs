@@ -78,6 +78,7 @@ pub fn migrate(
         process_instance_key: instance.0,
         target_process_definition_key: target.0,
         mapping_instructions: mapping.collect(),
+        renews: false,
     };
     let intent = ProcessInstanceMigrationIntent::Migrate;
     harness.ask(Command::new(instance, intent, value))

@@ -70,6 +70,7 @@ fn a_migration_costs_the_same_for_each_of_many_elements() {
                 source_element_id: "each".to_owned(),
                 target_element_id: "each".to_owned(),
             }],
+            renews: false,
         };
         let intent = ProcessInstanceMigrationIntent::Migrate;
         let outcome = partition.send(Command::new(instance, intent, migration));

@@ -177,7 +177,7 @@ fn shared_options_may_precede_the_verb() {
 #[test]
 fn a_noun_needs_no_verb() {
     let nouns = "instances incidents jobs workers backoff tasks messages timers processes \
-                 decisions forms cluster standby backup exporters restore";
+                 decisions forms deployments cluster standby backup exporters restore";
     let others = [
         "identity role",
         "identity authorization",

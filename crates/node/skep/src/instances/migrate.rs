@@ -3,12 +3,14 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 
+use bytes::Bytes;
 use clap::Args;
 use http::Method;
 use serde_json::{Value, json};
 
 use super::arguments::ChangeArguments;
 use super::change::{Action, apply};
+use super::outdated::Outdated;
 use crate::addressing::Target;
 use crate::failure::{Code, Failure};
 use crate::rest::{Api, Refusal, accepted, text_of};
@@ -23,6 +25,9 @@ pub struct MigrateArguments {
     /// Map an element to one with another id; can be repeated
     #[arg(long, value_name = "FROM=TO", value_parser = mapping)]
     map: Vec<(String, String)>,
+    /// Replace the jobs and timers that the target defines differently
+    #[arg(long)]
+    renew: bool,
     #[command(flatten)]
     instances: ChangeArguments,
 }
@@ -44,9 +49,11 @@ pub async fn migrate(target: &Target, arguments: &MigrateArguments) -> Result<()
         asks_from: 2,
     };
     let plans = RefCell::new(HashMap::<String, Value>::new());
+    let outdated = RefCell::new(Outdated::default());
     let send = async |api: &Api, key: &str| -> Result<Result<(), Refusal>, Failure> {
         let instance = api.get(&format!("/process-instances/{key}")).await?;
-        if instance["processDefinitionVersion"] == arguments.to_version {
+        // An earlier migration may have left jobs to renew.
+        if instance["processDefinitionVersion"] == arguments.to_version && !arguments.renew {
             let detail = format!(
                 "instance {key} has this version already. Select the others with version:N"
             );
@@ -59,16 +66,10 @@ pub async fn migrate(target: &Target, arguments: &MigrateArguments) -> Result<()
             None => plan(api, arguments, &instance).await?,
         };
         plans.borrow_mut().insert(source, plan.clone());
-        let path = format!(
-            "/process-instances/{key}/migration?dryRun={}",
-            arguments.instances.dry_run
-        );
-        Ok(api
-            .command(Method::POST, &path, &plan)
-            .await?
-            .and_then(|answer| accepted(&answer)))
+        let sent = migrate_one(api, key, &plan, arguments.instances.dry_run).await?;
+        Ok(sent.map(|preview| outdated.borrow_mut().add(&preview)))
     };
-    apply(
+    let applied = apply(
         target,
         &arguments.instances,
         action,
@@ -80,7 +81,26 @@ pub async fn migrate(target: &Target, arguments: &MigrateArguments) -> Result<()
             sent => sent,
         },
     )
-    .await
+    .await;
+    let report = (outdated.take()).text(arguments.renew, arguments.instances.dry_run);
+    arguments.instances.output.print(format_args!("{report}"))?;
+    applied
+}
+
+/// Returns the preview, which is needed in any case: a migration itself answers nothing.
+async fn migrate_one(
+    api: &Api,
+    key: &str,
+    plan: &Value,
+    is_dry_run: bool,
+) -> Result<Result<Bytes, Refusal>, Failure> {
+    let path = format!("/process-instances/{key}/migration");
+    let preview = (api.command(Method::POST, &format!("{path}?dryRun=true"), plan)).await?;
+    Ok(match preview {
+        Ok(preview) if is_dry_run => accepted(&preview).map(|()| preview),
+        Ok(preview) => (api.command(Method::POST, &path, plan).await?).map(|_| preview),
+        refused => refused,
+    })
 }
 
 async fn plan(api: &Api, arguments: &MigrateArguments, instance: &Value) -> Result<Value, Failure> {
@@ -114,7 +134,7 @@ async fn plan(api: &Api, arguments: &MigrateArguments, instance: &Value) -> Resu
     let instructions =
         instructions.map(|(from, to)| json!({"sourceElementId": from, "targetElementId": to}));
     Ok(
-        json!({"targetProcessDefinitionKey": target["processDefinitionKey"], "mappingInstructions": Vec::from_iter(instructions)}),
+        json!({"targetProcessDefinitionKey": target["processDefinitionKey"], "mappingInstructions": Vec::from_iter(instructions), "renew": arguments.renew}),
     )
 }
 

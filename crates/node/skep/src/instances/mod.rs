@@ -8,6 +8,7 @@ mod change;
 mod list;
 mod migrate;
 mod modify;
+mod outdated;
 mod selection;
 mod tree;
 mod wait_hints;
@@ -60,7 +61,8 @@ Examples:
   skep instances migrate 2251799813685249 --to-version 2 --map pay=collect-money
 
 Instances are selected as for 'skep instances cancel'. An element is mapped to the one with the same id, type
-and parent. A waiting event without a target is unsubscribed, and a timer without one starts anew.";
+and parent. A waiting event without a target is unsubscribed, and a timer without one starts anew.
+Jobs and timers that the target defines differently are named, and stay as they are without --renew.";
 
 const MODIFY_HELP: &str = "\
 Examples:

@@ -33,6 +33,7 @@ mod damage;
 mod defaults;
 mod deferred_history;
 mod deployment;
+mod deployments;
 mod dev;
 mod disaster;
 mod disk_full;

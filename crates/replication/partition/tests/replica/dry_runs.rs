@@ -281,6 +281,7 @@ impl Partition {
                     process_instance_key: self.instance.0,
                     target_process_definition_key: self.definition(),
                     mapping_instructions: Vec::new(),
+                    renews: false,
                 };
                 let intent = ProcessInstanceMigrationIntent::Migrate;
                 Command::new(self.instance, intent, value)

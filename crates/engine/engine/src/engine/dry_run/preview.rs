@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use prost::Message;
 use skep_protocol::preview::{
-    ElementChange, Fate, Place, Preview, PreviewedIncident, PreviewedVariable, SentCommands, Wait,
-    WaitKind,
+    ElementChange, Fate, OutdatedWait, Place, Preview, PreviewedIncident, PreviewedVariable,
+    SentCommands, Wait, WaitKind,
 };
 use skep_protocol::values::{self, BpmnElementType};
 use skep_protocol::{
@@ -81,6 +81,7 @@ pub(super) fn of(p: &mut Processing) -> Result<Preview> {
         let wait = Waited::new(WaitKind::Job, job.element_instance_key, &job.job_type);
         seen.waits.begin(*key, wait);
     }
+    let outdated = BTreeMap::from_iter(std::mem::take(&mut p.outdated));
     let mut writer = Writer {
         elements: seen.elements,
         is_truncated: !p.outcome.continuations.is_empty(),
@@ -93,6 +94,7 @@ pub(super) fn of(p: &mut Processing) -> Result<Preview> {
         incidents_created: writer.list(seen.incidents.begun, Writer::incident)?,
         incidents_resolved: writer.list(seen.incidents.ended, Writer::incident)?,
         variables_changed: writer.list(seen.variables, Writer::variable)?,
+        outdated: writer.list(outdated, Writer::outdated)?,
         sent: sent(writer.p),
         is_truncated: writer.is_truncated,
         ..Preview::default()
@@ -328,6 +330,11 @@ impl Writer<'_, '_, '_> {
             event_id: event_id.to_owned(),
             event_name: event_name.unwrap_or_default().to_owned(),
         })
+    }
+
+    fn outdated(&mut self, _: Key, mut outdated: OutdatedWait) -> Result<OutdatedWait> {
+        outdated.wait.place = self.place(Key(outdated.wait.place.element_instance_key))?;
+        Ok(outdated)
     }
 
     fn incident(&mut self, key: Key, incident: &values::Incident) -> Result<PreviewedIncident> {

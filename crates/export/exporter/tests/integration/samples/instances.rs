@@ -258,6 +258,7 @@ fn operations() -> Vec<(Intent, RecordValue)> {
             source_element_id: text("pay"),
             target_element_id: text("charge"),
         }],
+        renews: false,
     };
     let named = ProcessInstanceBusinessId {
         process_instance_key: 1,

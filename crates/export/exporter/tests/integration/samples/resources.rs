@@ -123,6 +123,7 @@ fn deployed() -> Vec<(Intent, RecordValue)> {
         decision_history: text("{}"),
         is_decision: Some(true),
         batch_operation_key: None,
+        is_undo: false,
     };
     vec![
         (DeploymentIntent::Created.into(), deployment().into()),
