@@ -81,6 +81,8 @@ class Driver:
             and self.done[action.target, action.owner] < REPEATS_MAX
             and self.done[action.target, 0] < LOOPS_MAX
         ]
+        # A rewind keeps the order of keys, but not that of records.
+        actions.sort(key=lambda action: (action.target, action.owner))
         new = [action for action in actions if action.target not in self.reached and not self.done[action.target, 0]]
         usual = [action for action in actions if not action.is_detour or self.random.random() < 0.1]
         if actions:

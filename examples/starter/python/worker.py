@@ -11,9 +11,10 @@ async def pay_out(job: JobContext) -> dict[str, str]:
     """Returns the new variables. An exception fails the job, which is then retried."""
     claim = job.variables.to_dict()
     print(f"Paid {claim['amount']} for {claim['purpose']}", flush=True)
-    # A job can be delivered twice, and after a restore it has another key. So give the bank
-    # what identifies the claim, and it pays only once: the instance, or your own claim number.
-    return {"receipt": f"R-{job.process_instance_key}"}
+    # A job can be delivered twice, and a restore or a rewind can change its keys. So give the bank
+    # what identifies the claim, and it pays only once: the instance's first key, or your own number.
+    claim_id = job.custom_headers.to_dict().get("io.skep:originalInstanceKey", job.process_instance_key)
+    return {"receipt": f"R-{claim_id}"}
 
 
 async def work() -> None:

@@ -47,12 +47,13 @@ pub fn items_of(kind: BatchOperationType, filter: Condition) -> Option<(Entity, 
             (Entity::Job, filter.and(!has_ended))
         }
         BatchOperationType::UpdateTimer => (Entity::Timer, filter),
-        BatchOperationType::Unspecified => return None,
+        // The items of a rewind also depend on its point.
+        BatchOperationType::Unspecified | BatchOperationType::RewindProcessInstance => return None,
     })
 }
 
 /// The matching process instances and all that they called, at any depth.
-fn with_called(callers: Condition) -> Condition {
+pub(crate) fn with_called(callers: Condition) -> Condition {
     let ancestor = Relation {
         transitive: true,
         ..Relation::new(Entity::ProcessInstance, PARENT, INSTANCE)

@@ -11,6 +11,7 @@ pub mod dependents;
 pub mod feature_gate;
 mod limits;
 mod queries;
+pub mod rewind_items;
 mod undelivered;
 
 pub use brokers::{

@@ -21,8 +21,7 @@ use crate::problem::Problem;
 use crate::search::{counted, other_answer};
 use crate::shape::{Document, Key, answers, requests};
 
-pub use self::body::Filtered;
-use self::body::StrayTenant;
+pub use self::body::{Filtered, StrayTenant};
 use crate::batch_dry_runs::{self, Begun};
 
 /// A longer filter is not kept for display: the engine reads the operation again for each item.
@@ -76,12 +75,31 @@ type Created = Result<Begun, Problem>;
 /// Creates a batch operation for what the filter finds.
 pub async fn create(
     asked: &Asked,
-    (entity, filter, stray): (Entity, &Document, StrayTenant),
+    items: (Entity, &Document, StrayTenant),
     reference: Option<i64>,
     kind: BatchOperationType,
-    mut rest: BatchOperationCreation,
+    rest: BatchOperationCreation,
 ) -> Created {
     let terms = asked.referred(reference)?;
+    let (condition, creation) = prepare(asked, items, kind, rest).await?;
+    if is_wanted(&asked.query, &[DRY_RUN])? {
+        let rest = BatchOperationCreation {
+            entity_filter: String::new(),
+            ..creation
+        };
+        let preview = batch_dry_runs::preview(asked, condition, kind, rest, terms).await?;
+        return Ok(Begun::Tried(preview));
+    }
+    begin(asked, creation, terms).await.map(Begun::Created)
+}
+
+/// Checks a batch operation, and limits it to the caller's rights. Returns it with its filter.
+pub async fn prepare(
+    asked: &Asked,
+    (entity, filter, stray): (Entity, &Document, StrayTenant),
+    kind: BatchOperationType,
+    mut rest: BatchOperationCreation,
+) -> Result<(Condition, BatchOperationCreation), Problem> {
     let mut search = SearchRequest::for_batch(entity, &filter.text())?.search()?;
     rest.set_batch_operation_type(kind);
     if let Some(rights) = asked.caller.rights() {
@@ -92,25 +110,31 @@ pub async fn create(
         }
     }
     checks::check(asked, &search.condition, &rest).await?;
-    if is_wanted(&asked.query, &[DRY_RUN])? {
-        let preview = batch_dry_runs::preview(asked, search.condition, kind, rest, terms).await?;
-        return Ok(Begun::Tried(preview));
-    }
+    rest.entity_filter = stored_filter(&search, filter);
+    Ok((search.condition, rest))
+}
+
+/// Creates a batch operation that was prepared.
+pub async fn begin(
+    asked: &Asked,
+    rest: BatchOperationCreation,
+    terms: Terms,
+) -> Result<CreatedBatch, Problem> {
+    let kind = rest.batch_operation_type();
     let actor = asked.actor();
     let (actor_type, actor_id) = actor.map_or_else(Default::default, |actor| {
         (actor.kind.name().to_owned(), actor.id.clone())
     });
     let creation = BatchOperationCreation {
-        entity_filter: stored_filter(&search, filter),
         actor_type,
         actor_id,
         ..rest
     };
     let key = batches::create(&asked.gateway, creation, terms).await?;
-    Ok(Begun::Created(CreatedBatch {
+    Ok(CreatedBatch {
         batch_operation_key: Key(key.0),
         batch_operation_type: kind.name(),
-    }))
+    })
 }
 
 /// The search, with the filter as the client wrote it, which the index shows.

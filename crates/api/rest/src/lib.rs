@@ -53,6 +53,7 @@ mod restoration_client;
 mod restoration_inputs;
 mod restoration_jobs;
 mod retry_backoffs;
+mod rewinds;
 mod route;
 mod routes;
 mod search;

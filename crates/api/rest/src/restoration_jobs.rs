@@ -31,7 +31,7 @@ fn shown(job: Restoration) -> Json<Job> {
 }
 
 /// The broker that has a job.
-fn broker_of(id: &str) -> Result<NodeId, Problem> {
+pub(crate) fn broker_of(id: &str) -> Result<NodeId, Problem> {
     let node = id.split_once('-').and_then(|(node, _)| node.parse().ok());
     node.map(NodeId)
         .ok_or_else(|| Problem::not_found(format!("There is no restoration '{id}'")))
@@ -82,7 +82,7 @@ pub async fn get(asked: Asked, (): ()) -> Result<Json<Job>, Problem> {
         .map(shown)
 }
 
-fn object(properties: &[(&str, &Value)]) -> Value {
+pub(crate) fn object(properties: &[(&str, &Value)]) -> Value {
     let properties: Value = properties
         .iter()
         .map(|(name, schema)| (*name, (*schema).clone()))
@@ -90,15 +90,15 @@ fn object(properties: &[(&str, &Value)]) -> Value {
     json!({"type": "object", "properties": properties})
 }
 
-fn list(items: &Value) -> Value {
+pub(crate) fn list(items: &Value) -> Value {
     json!({"type": "array", "items": items})
 }
 
-fn nullable(schema: &Value) -> Value {
+pub(crate) fn nullable(schema: &Value) -> Value {
     json!({"anyOf": [schema, {"type": "null"}]})
 }
 
-fn one_of(names: &[&str]) -> Value {
+pub(crate) fn one_of(names: &[&str]) -> Value {
     json!({"type": "string", "enum": names})
 }
 

@@ -16,8 +16,8 @@ use crate::{
     cluster, cluster_backups, cluster_state, cluster_variables, conditionals, decisions,
     deployments, documents, elements, expressions, global_listeners, identity, instances,
     job_pauses, jobs, joins, live, messages, modification, openapi, rebalance, recovery, resources,
-    restoration, restoration_jobs, retry_backoffs, secrets, skipped_workers, standby, timers,
-    usage, user_tasks, whole_cluster,
+    restoration, restoration_jobs, retry_backoffs, rewinds, secrets, skipped_workers, standby,
+    timers, usage, user_tasks, whole_cluster,
 };
 
 /// All routes.
@@ -31,6 +31,7 @@ pub fn table() -> &'static [Route] {
         routes.extend(timers::routes());
         routes.extend(retry_backoffs::routes());
         routes.extend(job_pauses::routes());
+        routes.extend(rewinds::routes());
         routes.sort_by_key(|route| (route.path, route.method.to_string()));
         routes
     });

@@ -222,6 +222,9 @@ pub struct Failure {
 pub struct Restoration {
     pub restoration_id: String,
     pub result: Option<Report>,
+    /// The result instead, if the job is the preview of a rewind.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rewind: Option<crate::rewinds::Preview>,
     pub failure: Option<Failure>,
 }
 

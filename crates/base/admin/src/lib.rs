@@ -29,6 +29,7 @@ pub mod pollers;
 pub mod record;
 mod recovery;
 mod restores;
+pub mod rewinds;
 pub mod scaling;
 pub mod standby;
 pub mod standby_steps;

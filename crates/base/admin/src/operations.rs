@@ -212,6 +212,15 @@ operations! {
         selection: instances::Selection,
         requester: Option<instances::Requester>,
     }) -> instances::Restoration;
+    /// Fails unless the brokers can rewind instances.
+    Read check_rewinds(CheckRewinds {}) -> ();
+    /// Starts a job on this broker that previews a rewind.
+    Read start_rewind_preview(StartRewindPreview {
+        /// The encoded batch operation, without its filter.
+        operation: Vec<u8>,
+        filter: String,
+        requester: Option<instances::Requester>,
+    }) -> instances::Restoration;
     /// Gets such a job of this broker, after a short wait for its end.
     Read get_instance_restoration(GetInstanceRestoration {
         id: String,

@@ -30,6 +30,8 @@ features! {
     RecordedSettings = V6,
     /// Erasures in the state, and facts that survive a restore.
     Facts = V6,
+    /// Rewinds, and links between an ended instance and its successor.
+    Rewinds = V6,
     /// Pauses of job types, and of all processing.
     Pauses = V6,
     /// Deployments that are undone, and migrations that renew jobs and timers.

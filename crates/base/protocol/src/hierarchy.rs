@@ -122,6 +122,7 @@ impl RecordValue {
             V::ProcessInstanceBusinessId(it) => (it.process_instance_key, 0),
             V::ProcessInstanceModification(it) => (it.process_instance_key, 0),
             V::ProcessInstanceMigration(it) => (it.process_instance_key, 0),
+            V::ProcessInstanceRewind(it) => (it.process_instance_key, 0),
             V::ProcessInstanceBatch(it) => (it.process_instance_key, 0),
             V::RuntimeInstruction(it) => (it.process_instance_key, 0),
             V::BufferedCommand(it) => (it.process_instance_key, 0),

@@ -391,6 +391,8 @@ intents! {
     JobPause = 244, "JOB_PAUSE", JobPauseIntent {
         Pause = 0 "PAUSE" command, Paused = 1 "PAUSED" event, Resume = 2 "RESUME" command, Resumed = 3 "RESUMED" event,
     }
+    /// The return of a process instance to an earlier state. Zeebe has no such value type.
+    ProcessInstanceRewind = 243, "PROCESS_INSTANCE_REWIND", ProcessInstanceRewindIntent { Rewound = 0 "REWOUND" event, }
     /// The addition of partitions. Zeebe's number for it is that of PURGE here, and its steps differ.
     Scale = 249, "SCALE", ScaleIntent {
         ScaleUp = 0 "SCALE_UP" command, ScalingUp = 1 "SCALING_UP" event, ScaledUp = 2 "SCALED_UP" event,

@@ -10,6 +10,10 @@ impl Command {
             RecordValue::Checkpoint(checkpoint) if checkpoint.base > 0 => {
                 Some(Feature::BaseBackups)
             }
+            RecordValue::BatchOperationCreation(it) if it.rewind.is_some() => {
+                Some(Feature::Rewinds)
+            }
+            RecordValue::BatchOperationExecution(_) => Some(Feature::Rewinds),
             RecordValue::ResourceDeletion(it) if it.is_undo => Some(Feature::Rollbacks),
             RecordValue::ProcessInstanceMigration(it) if it.renews => Some(Feature::Rollbacks),
             RecordValue::BatchOperationCreation(it) if it.renews => Some(Feature::Rollbacks),

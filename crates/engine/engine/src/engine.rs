@@ -1,8 +1,8 @@
 //! The engine's interface.
 
 mod dry_run;
-mod ends;
 mod oversized;
+mod replay;
 mod unknown;
 mod yielding;
 
@@ -17,7 +17,8 @@ use skep_state::{LimitExceeded, Read, StateError, Txn};
 use crate::access::{self, Admission, Refusal};
 use crate::banned::Banned;
 use crate::behaviours::{
-    banned, batch_operations, channel, message_queues, messages, start_requests, suspension,
+    banned, batch_operations, channel, deliveries, message_queues, messages, returns,
+    start_requests, suspension,
 };
 use crate::definitions::Definitions;
 use crate::due::Due;
@@ -31,7 +32,7 @@ use crate::tables::{continuations, jobs, settings};
 use crate::{Context, EngineConfig, Outcome};
 
 pub use dry_run::Tried;
-pub use ends::{BeforeEnd, before_ends};
+pub use replay::{Before, BeforeEnd, Replayer};
 
 /// An input to be evaluated.
 #[derive(Debug, Clone, PartialEq)]
@@ -521,7 +522,11 @@ fn evaluate(
     p.rights = None;
     p.retry = None;
     loop {
-        if p.follow_ups_left == 0 || p.is_long() || yielding::should_yield(p)? {
+        deliveries::deliver(p, false)?;
+        let next = p.follow_ups.front();
+        let stops = next.is_some_and(|next| next.position == p.stops_before);
+        if stops || p.follow_ups_left == 0 || p.is_long() || yielding::should_yield(p)? {
+            deliveries::deliver(p, !stops)?;
             p.leave_follow_ups();
         }
         let Some(next) = &p.follow_ups.pop_front() else {
@@ -533,6 +538,7 @@ fn evaluate(
         subject = subject.of_follow_up(&next.command, p);
         step(p, &next.command, subject, watched)?;
     }
+    returns::watches::observe(p)?;
     channel::send_deferred(p)
 }
 
@@ -622,7 +628,8 @@ fn dispatch(p: &mut Processing, command: &Command) -> Result<()> {
         | Of::ProcessInstanceResult(_) | Of::Form(_) | Of::Resource(_) | Of::RuntimeInstruction(_)
         | Of::AgentDefinition(_) | Of::AgentHistory(_) | Of::User(_) | Of::Group(_) | Of::Role(_) | Of::Tenant(_)
         | Of::MappingRule(_) | Of::Authorization(_) | Of::AsyncRequest(_) | Of::ProcessEvent(_)
-        | Of::Decision(_) | Of::DecisionRequirements(_) | Of::AuditEntry(_) => {
+        | Of::Decision(_) | Of::DecisionRequirements(_) | Of::AuditEntry(_)
+        | Of::ProcessInstanceRewind(_) => {
             let reason = format!("{} is not a command", command.intent.name());
             p.reject(command, Rejection::invalid_argument(reason));
             Ok(())

@@ -50,7 +50,7 @@ pub use behaviours::channel_resync::{channel_disagrees, channel_state};
 pub use census::running_instances;
 pub use context::{Context, EngineConfig, Rules};
 pub use due::Due;
-pub use engine::{BeforeEnd, Engine, Failed, Failure, Input, Tried, before_ends};
+pub use engine::{Before, BeforeEnd, Engine, Failed, Failure, Input, Replayer, Tried};
 pub use inventory::Inventory;
 pub use outcome::{JobGroup, Outcome, Send};
 pub use skep_bpmn::timer::TimeZone;

@@ -251,6 +251,16 @@ pub const INVENTORY_BYTES: usize = 1 << 20;
 /// multiple.
 pub const PAST_INSTANCE_BYTES_MAX: usize = (3 << 20) - (16 << 10);
 
+/// What is noted about an instance while it waits for its rewind. Each of its evaluations writes all
+/// of it again.
+pub const WATCHED_BYTES_MAX: usize = 256 << 10;
+
+/// The past state in the record of a rewind's command. The batch also has its events and writes.
+pub const RECORDED_PAST_BYTES_MAX: usize = 256 << 10;
+
+/// Points that an instance remembers of its rewinds, so that it does not repeat them.
+pub const REWIND_POINTS_KEPT_MAX: usize = 16;
+
 /// How long a partition remembers that it has brought an instance back: longer than anybody takes to
 /// repair a mistake, and longer than most keep backups.
 pub const RETURNED_KEPT_MS: i64 = 90 * 24 * 60 * 60 * 1_000;

@@ -16,6 +16,7 @@ use skep_protocol::{
 use skep_state::{EVALUATION_BYTES_MAX, LimitExceeded, Txn};
 
 use crate::banned::Banned;
+use crate::behaviours::deliveries::Pending;
 use crate::definitions::Definitions;
 use crate::hierarchy::{self, Hierarchies};
 use crate::instances::{ElementInstance, Instances};
@@ -97,8 +98,12 @@ pub(crate) struct Processing<'a> {
     pub follow_ups: VecDeque<FollowUp>,
     /// How many more of them this evaluation may begin.
     pub follow_ups_left: usize,
+    /// In a repeated evaluation: the follow-up command from which on all are left.
+    pub stops_before: Position,
     /// Commands for other partitions that are sent after the follow-up commands.
     pub deferred: Vec<(PartitionId, Command)>,
+    /// Restored messages that are delivered after the follow-up commands.
+    pub deliveries: Vec<Pending>,
     /// Set during the first step of a repeated evaluation.
     pub retry: Option<Retry>,
     /// Position of the command being evaluated.
@@ -145,7 +150,9 @@ impl<'a> Processing<'a> {
             outcome: Outcome::default(),
             follow_ups: VecDeque::new(),
             follow_ups_left: limits::FOLLOW_UPS_MAX,
+            stops_before: Position::NONE,
             deferred: Vec::new(),
+            deliveries: Vec::new(),
             retry: None,
             source: Position::NONE,
             operation_reference: OperationReference::NONE,
@@ -480,6 +487,17 @@ impl<'a> Processing<'a> {
 pub(crate) fn recorded(command: &Command) -> RecordValue {
     match &command.value {
         RecordValue::ProcessInstanceCreation(value) => value.without_past().into(),
+        RecordValue::BatchOperationExecution(value) => values::BatchOperationExecution {
+            item_keys: value.item_keys.clone(),
+            error_message: value.error_message.clone(),
+            // A later rewind repeats this evaluation, if its point lies among the steps that follow.
+            past: match value.past.len() <= limits::RECORDED_PAST_BYTES_MAX {
+                true => value.past.clone(),
+                false => Vec::new(),
+            },
+            ..*value
+        }
+        .into(),
         RecordValue::Document(value) => value.for_record().into(),
         RecordValue::Identity(value) => value.for_record().into(),
         RecordValue::Scale(value) => value.for_record().into(),

@@ -36,6 +36,8 @@ pub(crate) struct Remembered {
     pub any_suspended: Option<bool>,
     /// Whether an erasure waits for the end of a process instance, if that is known.
     pub any_pending_erasure: Option<bool>,
+    /// The batch operations that rewind instances here, once they were needed.
+    pub rewinds: Option<Vec<Key>>,
     /// Whether tenants other than the default one are in use, if that is known.
     pub has_tenants: Option<bool>,
     /// Whether the engine's configuration includes the recorded settings.

@@ -156,10 +156,12 @@ impl Partition<'_> {
         present: &Checkpoint,
     ) -> Result<(), Error> {
         let (mut instances, mut evaluations, mut purge) = (Vec::new(), Vec::new(), None);
+        let mut variables = Vec::new();
         for deletion in deletions {
             match *deletion {
                 Deletion::ProcessInstance(key) => instances.push(key),
                 Deletion::DecisionEvaluation(key) => evaluations.push(key),
+                Deletion::Variable(key) => variables.push(key),
                 Deletion::Before(position) => purge = purge.max(Some(position.0)),
             }
         }
@@ -171,6 +173,11 @@ impl Partition<'_> {
                 let keys: [Parameter; 1] = [(&evaluations, Type::INT8_ARRAY)];
                 while !self.delete_some(table, shelf, condition, &keys)? {}
             }
+        }
+        if !variables.is_empty() {
+            let (table, condition) = (Table::of(Entity::Variable), "variable_key = ANY($1)");
+            let keys: [Parameter; 1] = [(&variables, Type::INT8_ARRAY)];
+            while !self.delete_some(table, Shelf::Live, condition, &keys)? {}
         }
         if let Some(purge) = purge {
             for table in &*TABLES {

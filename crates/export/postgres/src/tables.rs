@@ -8,7 +8,13 @@ use skep_index::export::EXPORTED;
 use skep_query::{Column, Entity, Field, Kind};
 
 /// Fields of search results that version 1 of the schema lacks.
-const WITHOUT_COLUMN: [&str; 1] = ["backoffEndTime"];
+const WITHOUT_COLUMN: [&str; 5] = [
+    "backoffEndTime",
+    "formerProcessInstanceKey",
+    "successorProcessInstanceKey",
+    "rewindDate",
+    "rewindState",
+];
 
 /// Fields that are exported although search results leave them out.
 const UNLISTED: [&str; 9] = [

@@ -179,6 +179,9 @@ pub const BATCH_OPERATION_TYPE: &[&str] = &[
 pub const BATCH_OPERATION_ITEM_STATE: &[&str] =
     &["ACTIVE", "CANCELED", "COMPLETED", "FAILED", "SKIPPED"];
 
+/// What a rewind has made of a part of an instance: it began after the point, or was active then.
+pub const REWIND_STATE: &[&str] = &["ABANDONED", "REPLACED"];
+
 /// Why a job has not ended.
 pub const JOB_PHASE: &[&str] = &[
     "ACTIVATED",

@@ -285,7 +285,9 @@ fn lead_on(
     stopped: &watch::Receiver<bool>,
 ) -> Vec<JoinHandle<()>> {
     let (config, router) = (&shared.config, &shared.router);
-    let mut work = vec![batch_operations::start(&router.local, stopped)];
+    let managed = Arc::clone(node);
+    let archive = Arc::new(move || managed.archive().map_err(|error| error.message()));
+    let mut work = vec![batch_operations::start(&router.local, archive, stopped)];
     let scaling = join(
         Arc::clone(&node.scaling).run(),
         layout::follow(

@@ -4,9 +4,12 @@
 //! for them once, page by page in the order of their keys, and the partition gets each page as a
 //! command. A new leader goes on after the last key in the state.
 //!
+//! The items of a rewind also need their past states, which [`rewinds`] reads.
+//!
 //! **Absent on purpose**: the execution, which is the engine's.
 
 mod items;
+pub mod rewinds;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,7 +27,7 @@ use skep_protocol::{
 };
 use skep_query::{Answer, Found, Question, Search};
 use skep_system::shutdown::{requested, unless};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::task::JoinHandle;
 use tracing::{info, warn};
 
@@ -62,27 +65,42 @@ trait Collecting {
 struct Over;
 
 /// Finds the items for all partitions of this node until it stops.
-pub fn start(local: &Arc<LocalPartitions>, stopped: &watch::Receiver<bool>) -> JoinHandle<()> {
+pub fn start(
+    local: &Arc<LocalPartitions>,
+    archive: rewinds::Archive,
+    stopped: &watch::Receiver<bool>,
+) -> JoinHandle<()> {
     let local = Arc::clone(local);
     let finds = async move {
         local
             .partitions
-            .for_each(|one| find_items(&local, one))
+            .for_each(|one| find_items(&local, &archive, one))
             .await
     };
     tokio::spawn(unless(requested(stopped.clone()), finds))
 }
 
 /// Finds the items of a partition's batch operations whenever this node leads it; never ends.
-async fn find_items(local: &LocalPartitions, replica: Arc<Partition>) {
+async fn find_items(local: &LocalPartitions, archive: &rewinds::Archive, replica: Arc<Partition>) {
     let of_partition = OfPartition {
         local,
         partition: replica.id,
     };
-    loop {
-        replica.batch_operations.notified().await;
-        collect_all(&of_partition).await;
-    }
+    let collected = Notify::new();
+    let collects = async {
+        loop {
+            replica.batch_operations.notified().await;
+            collect_all(&of_partition).await;
+            collected.notify_one();
+        }
+    };
+    let rewinds = async {
+        loop {
+            collected.notified().await;
+            Box::pin(rewinds::execute_all(&of_partition, &replica, archive)).await;
+        }
+    };
+    let ((), ()) = tokio::join!(collects, rewinds);
 }
 
 async fn collect_all(partition: &impl Collecting) {
@@ -136,7 +154,7 @@ async fn collect(partition: &impl Collecting, operation: &Uncollected) -> Over {
     }
 }
 
-/// The next rows, and their items; `None` for a deletion that cannot proceed at present.
+/// The next rows, and their items; `None` for a deletion or rewind that cannot proceed at present.
 async fn page(
     partition: &impl Collecting,
     operation: &Uncollected,
@@ -146,31 +164,21 @@ async fn page(
         operation.creation.batch_operation_type(),
         BatchOperationType::DeleteProcessInstance | BatchOperationType::DeleteDecisionInstance
     );
-    if is_deletion && partition.is_restoring() {
+    let needs_history = is_deletion || operation.creation.rewind.is_some();
+    if needs_history && partition.is_restoring() {
         return Ok(None);
     }
     let ask = |question| async move {
         match partition.search(question).await? {
             // The index has opened since.
-            Answer::Incomplete(_) if is_deletion => Err(QueryError::Unavailable(
+            Answer::Incomplete(_) if needs_history => Err(QueryError::Unavailable(
                 "the history is being restored".to_owned(),
             )),
             Answer::Incomplete(answer) => Ok(*answer),
             answer => Ok(answer),
         }
     };
-    let Answer::Found(found) = ask(Question::Search(search.clone()))
-        .await
-        .map_err(Unknown::Query)?
-    else {
-        return Err(Unknown::OtherAnswer);
-    };
-    let mut items = Vec::from_iter(
-        found
-            .items
-            .iter()
-            .filter_map(|item| items::read(&operation.creation, item)),
-    );
+    let (found, mut items) = items::page(&operation.creation, search, ask).await?;
     if operation.creation.batch_operation_type() == BatchOperationType::DeleteProcessInstance {
         let keys = Vec::from_iter(items.iter().map(|it| it.item_key));
         let mut all = match (dependents(&keys, ask).await, &items[..]) {

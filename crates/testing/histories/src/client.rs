@@ -60,11 +60,12 @@ impl Client {
     }
 
     pub fn deploy(&self) -> Check {
+        self.deploy_model(include_str!("order.bpmn"))
+    }
+
+    pub fn deploy_model(&self, model: &str) -> Check {
         let part = "Content-Disposition: form-data; name=\"resources\"; filename=\"order.bpmn\"";
-        let body = format!(
-            "--part\r\n{part}\r\n\r\n{}\r\n--part--\r\n",
-            include_str!("order.bpmn")
-        );
+        let body = format!("--part\r\n{part}\r\n\r\n{model}\r\n--part--\r\n");
         let response = self.send(
             "POST /v2/deployments",
             "multipart/form-data; boundary=part",

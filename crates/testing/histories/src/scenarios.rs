@@ -9,6 +9,7 @@ use crate::operations::Operation::*;
 use crate::operations::copies::{self, Origin, Purpose};
 use crate::operations::damage::Object;
 use crate::operations::history::Threat;
+use crate::operations::rewinds::Accident;
 use crate::operations::scaling::{Change, Disturbance};
 use crate::operations::standby::RoleChange;
 use crate::operations::volumes::Volume;
@@ -48,6 +49,8 @@ pub enum Scenario {
     FlippedBit,
     AbsentIndex,
     DeferredRestore,
+    /// Consecutive seeds disturb it differently
+    Rewind,
     DelayedStandby,
     StandbyAfterLoss,
     TwoPromotions,
@@ -101,6 +104,7 @@ pub fn settings(scenario: Scenario, seed: u64) -> Settings {
             | Scenario::Repair
             | Scenario::Rollback
             | Scenario::AbsentIndex
+            | Scenario::Rewind
             | Scenario::Costs
             | Scenario::Progress
             | Scenario::LastReplica
@@ -109,7 +113,10 @@ pub fn settings(scenario: Scenario, seed: u64) -> Settings {
     ) || matches!(scenario, Scenario::FirstChange) && seed % 2 == 1;
     Settings {
         brokers: if is_replicated { 3 } else { 1 },
-        partitions: if matches!(scenario, Scenario::Costs | Scenario::Progress) {
+        partitions: if matches!(
+            scenario,
+            Scenario::Costs | Scenario::Progress | Scenario::Rewind
+        ) {
             3
         } else {
             1
@@ -185,6 +192,7 @@ pub fn steps(scenario: Scenario, seed: u64) -> Vec<Step> {
         Scenario::FlippedBit => vec![History(Threat::FlippedBit(None))],
         Scenario::AbsentIndex => vec![History(Threat::AbsentBroker(seed as usize % 3))],
         Scenario::DeferredRestore => vec![History(Threat::DeferredRestore { has_outage: true })],
+        Scenario::Rewind => vec![Rewind(Accident::ALL[seed as usize % Accident::ALL.len()])],
         Scenario::DelayedStandby => vec![DELAYED_STANDBY, Work, Work],
         Scenario::StandbyAfterLoss => vec![Backup, standby, back, Replace([Volume::Empty; 3])],
         Scenario::TwoPromotions => vec![standby, ChangeRoles(RoleChange::PromoteBoth)],

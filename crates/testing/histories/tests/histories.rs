@@ -61,6 +61,16 @@ fn clusters_make_progress_despite_slow_and_wrong_parts() {
 }
 
 #[test]
+fn rewinds_outlast_kills_and_restores() {
+    assert_passes("--scenario=rewind --seed=0 --seeds=6 --jobs=2");
+    if let Ok(seed) = std::env::var("SKEP_HISTORY_SEED") {
+        assert_passes(&format!(
+            "--focus=rewinds --seed={seed} --seeds=200 --jobs=2"
+        ));
+    }
+}
+
+#[test]
 fn a_slow_leader_that_stays_is_found() {
     assert_finds("progress --steps=1", &[("leader-stays", "serves")]);
 }
@@ -85,8 +95,13 @@ fn sole_voter_keeps_its_data_while_it_waits_to_start() {
 /// Broker 0 is removed, and returns as the only broker before it has read the backup store.
 #[test]
 fn returning_broker_does_not_take_its_cluster_for_a_clone() {
-    let trace = assert_passes("--scenario=killed-replacement --seed=1 --verbose");
-    assert!(trace.contains(r#"KillAllFirst before {"operation":"BROKER_ADD","brokerId":0}"#));
+    // Whether the kill comes that early depends on the schedule.
+    assert!((11..50).step_by(2).any(|seed| {
+        assert_passes(&format!(
+            "--scenario=killed-replacement --seed={seed} --verbose"
+        ))
+        .contains(r#"KillAllFirst before {"operation":"BROKER_ADD","brokerId":0}"#)
+    }));
 }
 
 /// The only replica moves to another broker, and the former one is deleted while a backup runs.

@@ -34,6 +34,7 @@ mod pinned;
 mod report;
 mod rest;
 mod restore;
+mod rewind;
 mod rounds;
 mod s3;
 mod scale;
@@ -84,6 +85,7 @@ Examples:
   skep-load beside --s3                        the same with encrypted backups to S3 over TLS
   skep-load journal --instances 600000         the continuous backup, and the restore of its log
   skep-load waits                              searches for job types, messages and timers in a million instances
+  skep-load rewind --brokers 3                 10,000 of a million instances are rewound beside other work
   skep-load startup                            time from start to ready, memory of an idle broker
   skep-load throughput --brokers 3             the same with three replicas of every partition
   skep-load failover --brokers 3               a leader is killed: time until its partition accepts commands
@@ -130,6 +132,8 @@ enum Command {
     /// Many waiting instances with 5 kB each: memory, a restart, new work, and backup and restore
     /// compared with tar and zstd.
     Waiting(waiting::Arguments),
+    /// A rewind of a hundredth of many waiting instances: previews, duration, and the rate of other work.
+    Rewind(rewind::Arguments),
     /// Time from start to ready and memory, without load.
     Startup(BrokerArguments),
     /// A broker has lost its data, or was away: time until it has caught up, and what that costs the
@@ -490,6 +494,7 @@ impl Command {
             | Command::Cost(cost::Arguments { broker, .. })
             | Command::History(history::Arguments { broker, .. })
             | Command::Waiting(waiting::Arguments { broker, .. })
+            | Command::Rewind(rewind::Arguments { broker, .. })
             | Command::Waits(waits::Arguments { broker, .. })
             | Command::Startup(broker) => broker.clone(),
             Command::Large(arguments) => arguments.broker(),
@@ -538,6 +543,7 @@ fn run(command: Command) -> Result<String, Failure> {
             Command::Shapes(arguments) => shapes::measure(&arguments).await.map(report),
             Command::History(arguments) => history::measure(&arguments).await.map(report),
             Command::Waiting(arguments) => waiting::measure(&arguments).await.map(report),
+            Command::Rewind(arguments) => rewind::measure(&arguments).await.map(report),
             Command::Waits(arguments) => waits::measure(&arguments).await.map(report),
             Command::Startup(arguments) => startup::measure(&arguments).await.map(report),
             Command::Standby(arguments) => standby::measure(&arguments).await.map(report),

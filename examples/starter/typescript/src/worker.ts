@@ -10,9 +10,10 @@ export function startWorker(client: CamundaClient) {
       const { amount, purpose } = job.variables;
       if (typeof amount !== "number") throw new Error("The claim has no amount");
       console.log(`Paid ${amount} for ${purpose}`);
-      // A job can be delivered twice, and after a restore it has another key. So give the bank
-      // what identifies the claim, and it pays only once: the instance, or your own claim number.
-      return job.complete({ receipt: `R-${job.processInstanceKey}` });
+      // A job can be delivered twice, and a restore or a rewind can change its keys. So give the bank
+      // what identifies the claim, and it pays only once: the instance's first key, or your own number.
+      const claimId = job.customHeaders["io.skep:originalInstanceKey"] ?? job.processInstanceKey;
+      return job.complete({ receipt: `R-${String(claimId)}` });
     },
   });
 }

@@ -233,9 +233,11 @@ mod tests {
                 // A job type spans all processes. Other routes need its permission on one process.
                 let is_job_type =
                     route.name().contains("/job-types/") && on != ResourceType::System;
+                // Likewise, that list spans all resources.
+                let is_list_of_deployments = route.name() == "GET /v2/deployments";
                 assert_eq!(
                     needs_wildcard(on, permission),
-                    !is_job_type,
+                    !is_job_type && !is_list_of_deployments,
                     "{}",
                     route.name()
                 );

@@ -8,6 +8,7 @@ use skep_query::{Condition, Entity, Group, Test, Value};
 use super::ask::Indexes;
 use super::ask::counted;
 use super::entities::page;
+use super::statistics::is_not_rewound;
 use super::{Answered, Call, Reply};
 use crate::problem::Problem;
 
@@ -55,7 +56,7 @@ pub async fn get_sequence_flows(call: Call) -> Answered {
     ];
     let entity = Entity::SequenceFlow;
     let condition = Condition::is("processInstanceKey", call.key()?);
-    let taken = counted(entity, condition, &FIELDS);
+    let taken = counted(entity, condition.and(is_not_rewound()), &FIELDS);
     let item = |group: Group| {
         let value = |value: &Value| match value {
             Value::Null => Json::Null,

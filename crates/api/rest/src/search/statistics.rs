@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value as Json, json};
 use skep_query::{
-    Condition, Entity, Group, ListRequest, Relation, SearchRequest, Summarize, Summary, Value,
+    Condition, Entity, Group, ListRequest, Relation, SearchRequest, Summarize, Summary, Test, Value,
 };
 
 use super::ask::Indexes;
@@ -74,9 +74,14 @@ pub async fn get_definition_element_statistics(call: Call) -> Answered {
     by_element(&call.indexes, condition).await
 }
 
+/// Leaves out what a rewind has taken back.
+pub(super) fn is_not_rewound() -> Condition {
+    !Condition::Field("rewindState".to_owned(), Test::Exists)
+}
+
 async fn by_element(indexes: &Indexes, condition: Condition) -> Answered {
     let entity = Entity::ElementInstance;
-    let condition = condition.and(!Condition::is("type", "PROCESS"));
+    let condition = (condition.and(!Condition::is("type", "PROCESS"))).and(is_not_rewound());
     let by = ["elementId", "state", "hasIncident"];
     let mut elements: BTreeMap<String, [u64; 4]> = BTreeMap::new();
     for group in indexes

@@ -268,6 +268,14 @@ impl<'a> Planner<'a> {
         route.map(|route| self.moment(route)).transpose()
     }
 
+    /// The newest restore point of a log, by way of the restore with which that log began.
+    pub async fn through_origin(&mut self, log: &str) -> Result<Option<Moment>, RestoreError> {
+        let route = self
+            .solve(&|facts| facts.after_origin(log, Until::END, 0))
+            .await?;
+        route.map(|route| self.moment(route)).transpose()
+    }
+
     /// How far a log can be restored; `None` if it has no restore point.
     pub async fn coverage(&mut self, log: &str) -> Result<Option<Coverage>, RestoreError> {
         let Some(tip) = self.solve(&|facts| facts.tip(log)).await? else {

@@ -10,8 +10,9 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 use skep_admin::instances::{Mode, PointKind, RestorePoint};
 use skep_backup::journal::NextBatches;
 use skep_backup::{PartitionManifest, RestoreError};
+use skep_config::BrokerConfig;
 use skep_engine::past::{self, Underway};
-use skep_engine::{EngineConfig, Rules, TimeZone, before_ends};
+use skep_engine::{EngineConfig, Replayer, Rules, TimeZone};
 use skep_protocol::{Batch, Key, PartitionId};
 use skep_state::StateError;
 
@@ -22,8 +23,8 @@ use crate::past::{PastError, PastState, Point, decode};
 use crate::restore::WantedPoint;
 
 /// When the log archive should have what has happened until now.
-pub(super) fn archive_deadline(run: &Run) -> Instant {
-    let continuous = run.restorer.config.backup.continuous.as_ref();
+pub(super) fn archive_deadline(config: &BrokerConfig) -> Instant {
+    let continuous = config.backup.continuous.as_ref();
     let interval = continuous.map_or(Duration::ZERO, |config| config.interval);
     Instant::now() + (2 * interval + UPLOAD_TIME).min(ARCHIVE_WAIT_MAX)
 }
@@ -33,7 +34,7 @@ pub(super) fn read(
     newest: &Point,
     mut keys: BTreeSet<Key>,
 ) -> Result<(), PastError> {
-    let deadline = archive_deadline(run);
+    let deadline = archive_deadline(&run.restorer.config);
     let mut older = None;
     loop {
         let point = older.as_ref().unwrap_or(newest);
@@ -103,12 +104,41 @@ fn read_from(
     Ok(earlier)
 }
 
+/// Evaluates as the leader of a partition did.
+pub(super) fn replayer(
+    config: &BrokerConfig,
+    point: &Point,
+    manifest: &PartitionManifest,
+) -> Replayer {
+    let zone = config
+        .settings
+        .time_zone
+        .as_deref()
+        .and_then(|name| TimeZone::get(name).ok());
+    Replayer::new(EngineConfig {
+        partition: PartitionId(manifest.identity.partition.0),
+        partition_count: point.partition_count(),
+        message_partitions: point.message_partitions(),
+        time_zone: zone.unwrap_or_else(TimeZone::system),
+        controls_clock: config.controls_clock,
+        rules: Rules {
+            variables_in_job_completed: config.variables_in_job_completed,
+            expression_steps_max: config.expression_steps_max,
+            expression_bytes_max: config.memory.expression(1),
+            sampler: None,
+            keys_above: config.data.keys_above,
+            ..Rules::default().with(&config.settings)
+        },
+        has_unique_business_ids: config.settings.has_unique_business_ids == Some(true),
+    })
+}
+
 /// The replay of one partition.
 struct Replay {
     state: PastState,
     /// How far the state has come.
     at: RestorePoint,
-    engine: EngineConfig,
+    replayer: Replayer,
     /// The instances whose ends are still ahead.
     wanted: BTreeSet<Key>,
     /// Keys that the partition has not assigned yet.
@@ -117,12 +147,6 @@ struct Replay {
 
 impl Replay {
     fn new(run: &Run, point: &Point, manifest: &PartitionManifest) -> Replay {
-        let config = &run.restorer.config;
-        let zone = config
-            .settings
-            .time_zone
-            .as_deref()
-            .and_then(|name| TimeZone::get(name).ok());
         Replay {
             state: PastState::new(run.reader, manifest, run.restorer.limits.change_bytes),
             at: RestorePoint {
@@ -130,22 +154,7 @@ impl Replay {
                 backup_id: point.base.cluster.backup_id,
                 kind: PointKind::Backup,
             },
-            engine: EngineConfig {
-                partition: PartitionId(manifest.identity.partition.0),
-                partition_count: point.partition_count(),
-                message_partitions: point.message_partitions(),
-                time_zone: zone.unwrap_or_else(TimeZone::system),
-                controls_clock: config.controls_clock,
-                rules: Rules {
-                    variables_in_job_completed: config.variables_in_job_completed,
-                    expression_steps_max: config.expression_steps_max,
-                    expression_bytes_max: config.memory.expression(1),
-                    sampler: None,
-                    keys_above: config.data.keys_above,
-                    ..Rules::default().with(&config.settings)
-                },
-                has_unique_business_ids: config.settings.has_unique_business_ids == Some(true),
-            },
+            replayer: replayer(&run.restorer.config, point, manifest),
             wanted: BTreeSet::new(),
             unassigned: BTreeSet::new(),
         }
@@ -224,13 +233,14 @@ impl Replay {
             ..self.at
         };
         let mut ended = Vec::new();
-        before_ends(&self.state, batch, &self.engine, &self.wanted, &mut |end| {
+        let partition = self.state.partition();
+        self.replayer.before_ends(&self.state, batch, &self.wanted, &mut |end| {
             ended.push(end.key);
             let indexed = run
                 .current
                 .get(&end.key)
                 .and_then(|one| cluster::millis(one.end_date.as_ref()?));
-            let underway = Underway::read(end.state, self.engine.partition, &[])?;
+            let underway = Underway::read(end.state, partition, &[])?;
             let Some(candidate) = run.add(end.state, &underway, end.key, at)? else {
                 return Ok(());
             };

@@ -157,7 +157,10 @@ fn read_current(
     mut branches: Vec<Branch>,
     since: i64,
 ) -> Result<BTreeSet<String>, PastError> {
-    let (mut expected, deadline) = (newest_starts(run, work, since), archive_deadline(run));
+    let (mut expected, deadline) = (
+        newest_starts(run, work, since),
+        archive_deadline(&run.restorer.config),
+    );
     loop {
         for branch in &mut branches {
             branch.read(run, work, SideWork::add_current)?;

@@ -11,7 +11,8 @@ use std::time::Duration;
 
 use antidote::Mutex;
 use skep_admin::instances::{Failure, Mode, Report, Requester, Restoration, Selection};
-use skep_admin::{Reply, RequestError};
+use skep_admin::{Reply, RequestError, rewinds};
+use skep_protocol::NodeId;
 use skep_query::Pattern;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -68,12 +69,7 @@ impl Jobs {
     ) -> Reply<String> {
         check(&restorer, &selection).map_err(RequestError::Invalid)?;
         let mut jobs = self.all.lock();
-        if let Some(running) = jobs.iter().find(|job| job.state.has_changed().is_ok()) {
-            return Err(RequestError::Conflict(format!(
-                "Restoration '{}' is still running on this broker. Try again when it has finished",
-                running.id
-            )));
-        }
+        require_idle(&jobs)?;
         let previewed = selection.preview_id.as_ref().map(|id| {
             let job = jobs
                 .iter()
@@ -82,43 +78,26 @@ impl Jobs {
                 .ok_or_else(|| unknown(id))
         });
         let previewed = previewed.transpose()?;
-        let ids = (skep_system::clock::now_ms()..)
-            .map(|number| format!("{}-{number}", restorer.config.node_id));
-        let id = ids
-            .take(JOBS_KEPT_MAX + 1)
-            .find(|id| jobs.iter().all(|job| job.id != *id))
-            .unwrap_or_default();
-        let (sender, state) = watch::channel(Restoration {
-            restoration_id: id.clone(),
-            result: None,
-            failure: None,
-        });
-        let preview = Preview::default();
+        let (node, preview) = (NodeId(restorer.config.node_id), Preview::default());
         let kept = Arc::clone(&preview);
-        let task = tokio::spawn(async move {
-            let result = run(&restorer, selection, previewed, &kept).await;
-            sender.send_modify(|state| match result {
-                Ok(report) => state.result = Some(report),
-                Err(error) => {
-                    state.failure = Some(Failure {
-                        message: error.to_string(),
-                        exit_code: error.exit_code(),
-                    })
-                }
-            });
-            drop((sender, restorer));
-            sleep(JOB_KEPT).await;
-            kept.lock().take();
-        });
-        jobs.truncate(JOBS_KEPT_MAX - 1);
-        jobs.push_front(Job {
-            id: id.clone(),
-            requester,
-            state,
-            preview,
-            task,
-        });
-        Ok(id)
+        let work = async move {
+            run(&restorer, selection, previewed, &kept)
+                .await
+                .map(Done::Report)
+        };
+        Ok(spawn(&mut jobs, (node, requester), preview, work))
+    }
+
+    /// Starts the preview of a rewind, and returns its id.
+    pub fn start_rewind_preview(
+        &self,
+        owner: (NodeId, Option<Requester>),
+        work: impl Future<Output = Result<rewinds::Preview, PastError>> + Send + 'static,
+    ) -> Reply<String> {
+        let mut jobs = self.all.lock();
+        require_idle(&jobs)?;
+        let work = async move { work.await.map(Done::Rewind) };
+        Ok(spawn(&mut jobs, owner, Preview::default(), work))
     }
 
     /// The state of a job, after a short wait for its end.
@@ -136,6 +115,66 @@ impl Jobs {
         let _ = timeout(self.wait, async { while state.changed().await.is_ok() {} }).await;
         Ok(state.borrow().clone())
     }
+}
+
+enum Done {
+    Report(Report),
+    Rewind(rewinds::Preview),
+}
+
+fn require_idle(jobs: &VecDeque<Job>) -> Reply<()> {
+    match jobs.iter().find(|job| job.state.has_changed().is_ok()) {
+        Some(running) => Err(RequestError::Conflict(format!(
+            "Restoration '{}' is still running on this broker. Try again when it has finished",
+            running.id
+        ))),
+        None => Ok(()),
+    }
+}
+
+fn spawn(
+    jobs: &mut VecDeque<Job>,
+    (node, requester): (NodeId, Option<Requester>),
+    preview: Preview,
+    work: impl Future<Output = Result<Done, PastError>> + Send + 'static,
+) -> String {
+    let ids = (skep_system::clock::now_ms()..).map(|number| format!("{node}-{number}"));
+    let id = ids
+        .take(JOBS_KEPT_MAX + 1)
+        .find(|id| jobs.iter().all(|job| job.id != *id))
+        .unwrap_or_default();
+    let (sender, state) = watch::channel(Restoration {
+        restoration_id: id.clone(),
+        result: None,
+        rewind: None,
+        failure: None,
+    });
+    let kept = Arc::clone(&preview);
+    let task = tokio::spawn(async move {
+        let result = work.await;
+        sender.send_modify(|state| match result {
+            Ok(Done::Report(report)) => state.result = Some(report),
+            Ok(Done::Rewind(preview)) => state.rewind = Some(preview),
+            Err(error) => {
+                state.failure = Some(Failure {
+                    message: error.to_string(),
+                    exit_code: error.exit_code(),
+                })
+            }
+        });
+        drop(sender);
+        sleep(JOB_KEPT).await;
+        kept.lock().take();
+    });
+    jobs.truncate(JOBS_KEPT_MAX - 1);
+    jobs.push_front(Job {
+        id: id.clone(),
+        requester,
+        state,
+        preview,
+        task,
+    });
+    id
 }
 
 fn check(restorer: &Restorer, selection: &Selection) -> Result<(), String> {

@@ -47,7 +47,7 @@ pub(super) const UPLOAD_TIME: Duration = Duration::from_secs(10);
 /// The longest wait for the archive, whatever its interval.
 pub(super) const ARCHIVE_WAIT_MAX: Duration = Duration::from_secs(120);
 /// Pause between polls of the archive's end.
-pub(super) const ARCHIVE_POLL: Duration = Duration::from_millis(500);
+pub(super) const ARCHIVE_POLL: Duration = Duration::from_millis(200);
 /// Jobs that a broker keeps, each with the content of its preview.
 pub(super) const JOBS_KEPT_MAX: usize = 4;
 /// How long a finished job is kept: enough to read a preview and confirm it.

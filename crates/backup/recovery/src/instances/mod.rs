@@ -18,6 +18,7 @@ mod jobs;
 mod limits;
 mod messages;
 mod plan;
+pub mod rewind;
 mod run;
 mod select;
 mod side_work;

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use prost::Message;
 use serde_json::Value;
 use skep_admin::instances::{
     Current, Element, Filter, Instance, InstanceKey, Mode, Outcome, RestorePoint,
@@ -186,30 +185,10 @@ impl Run<'_> {
             }
         }
         if let Some(content) = &mut candidate.content {
-            self.keep_definitions(state, content)?;
+            self.bytes += content.collect_definitions(state, &mut self.definitions)?;
             self.bytes += content.memory();
         }
         Ok(Some(self.found.entry(key).or_insert(candidate)))
-    }
-
-    fn keep_definitions(
-        &mut self,
-        state: &dyn Read,
-        content: &mut PastInstance,
-    ) -> Result<(), StateError> {
-        if !content
-            .definition_keys()
-            .iter()
-            .all(|key| self.definitions.contains_key(key))
-        {
-            content.add_definitions(state)?;
-        }
-        for definition in std::mem::take(&mut content.definitions) {
-            self.bytes += definition.encoded_len();
-            self.definitions
-                .insert(definition.process_definition_key, definition);
-        }
-        Ok(())
     }
 
     fn elements_if_wanted(

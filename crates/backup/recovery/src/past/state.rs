@@ -136,7 +136,16 @@ impl PastState {
 
     /// Applies a batch. Fails with a message if the memory limit is exceeded.
     pub fn apply(&mut self, batch: &Batch) -> Result<(), String> {
-        for (key, op) in &batch.writes {
+        self.apply_where(batch, |_| true)
+    }
+
+    /// The same for the writes to some tables.
+    pub fn apply_where(
+        &mut self,
+        batch: &Batch,
+        is_wanted: impl Fn(u8) -> bool,
+    ) -> Result<(), String> {
+        for (key, op) in batch.writes.iter().filter(|(key, _)| is_wanted(key[0])) {
             self.changes.apply(key, op);
         }
         match self.bytes() > self.bytes_max {

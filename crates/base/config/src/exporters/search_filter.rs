@@ -24,6 +24,7 @@ const OFF_BY_DEFAULT: &[ValueType] = &[
     ValueType::ProcessEvent,
     ValueType::ProcessInstanceBatch,
     ValueType::ProcessInstanceResult,
+    ValueType::ProcessInstanceRewind,
     ValueType::Purge,
     ValueType::RetryBackoff,
     ValueType::Scale,

@@ -1,6 +1,6 @@
 //! Batch operations: one command for all process instances or incidents that a filter finds.
 
-use super::{Job, MappingInstruction, TimerUpdate};
+use super::{Job, MappingInstruction, Rewind, TimerUpdate};
 use crate::Tenant;
 use crate::access::{Forbidden, IdSet, Permission, ResourceType, Rights};
 
@@ -19,6 +19,7 @@ pub enum BatchOperationType {
     ResumeProcessInstance = 8,
     UpdateJob = 9,
     UpdateTimer = 10,
+    RewindProcessInstance = 11,
 }
 
 impl BatchOperationType {
@@ -30,9 +31,9 @@ impl BatchOperationType {
             BatchOperationType::ResolveIncident => "RESOLVE_INCIDENT",
             BatchOperationType::MigrateProcessInstance => "MIGRATE_PROCESS_INSTANCE",
             // Some of Zeebe's clients cannot read a list that contains an unknown type.
-            BatchOperationType::ModifyProcessInstance | BatchOperationType::UpdateTimer => {
-                "MODIFY_PROCESS_INSTANCE"
-            }
+            BatchOperationType::ModifyProcessInstance
+            | BatchOperationType::UpdateTimer
+            | BatchOperationType::RewindProcessInstance => "MODIFY_PROCESS_INSTANCE",
             BatchOperationType::DeleteProcessInstance => "DELETE_PROCESS_INSTANCE",
             BatchOperationType::DeleteDecisionInstance => "DELETE_DECISION_INSTANCE",
             BatchOperationType::SuspendProcessInstance => "SUSPEND_PROCESS_INSTANCE",
@@ -51,7 +52,9 @@ impl BatchOperationType {
                 );
             }
             Self::CancelProcessInstance => Permission::CancelProcessInstance,
-            Self::ModifyProcessInstance | Self::UpdateTimer => Permission::ModifyProcessInstance,
+            Self::ModifyProcessInstance | Self::UpdateTimer | Self::RewindProcessInstance => {
+                Permission::ModifyProcessInstance
+            }
             Self::DeleteProcessInstance => Permission::DeleteProcessInstance,
             Self::SuspendProcessInstance | Self::ResumeProcessInstance => {
                 Permission::SuspendProcessInstance
@@ -72,7 +75,7 @@ impl BatchOperationType {
             Self::CancelProcessInstance => P::CreateBatchOperationCancelProcessInstance,
             Self::ResolveIncident => P::CreateBatchOperationResolveIncident,
             Self::MigrateProcessInstance => P::CreateBatchOperationMigrateProcessInstance,
-            Self::ModifyProcessInstance | Self::UpdateTimer => {
+            Self::ModifyProcessInstance | Self::UpdateTimer | Self::RewindProcessInstance => {
                 P::CreateBatchOperationModifyProcessInstance
             }
             Self::DeleteProcessInstance => P::CreateBatchOperationDeleteProcessInstance,
@@ -133,6 +136,9 @@ pub struct BatchOperationCreation {
     /// For a change of timers: what changes.
     #[prost(message, optional, boxed, tag = "14")]
     pub timer_update: Option<Box<TimerUpdate>>,
+    /// For a rewind: its instructions.
+    #[prost(message, optional, boxed, tag = "16")]
+    pub rewind: Option<Box<Rewind>>,
     /// The deleted definition whose history the items are.
     #[prost(message, optional, boxed, tag = "15")]
     pub history_of: Option<Box<HistoryDeletion>>,
@@ -192,6 +198,12 @@ pub struct BatchOperationItem {
     /// What is deleted with a process instance.
     #[prost(message, optional, boxed, tag = "7")]
     pub dependents: Option<Box<Dependents>>,
+    /// For a rewind: the time of the first record that it takes back, or the earliest possible one.
+    #[prost(int64, tag = "8")]
+    pub cause_time: i64,
+    /// For a rewind to an element: the process instance that has activated it.
+    #[prost(int64, tag = "9")]
+    pub cause_instance_key: i64,
 }
 
 /// How an item of a batch operation has ended.
@@ -204,6 +216,8 @@ pub enum BatchItemResult {
     Failed = 1,
     /// The operation ended before the item's turn.
     Canceled = 2,
+    /// It needed no change.
+    Skipped = 3,
 }
 
 impl BatchItemResult {
@@ -213,6 +227,7 @@ impl BatchItemResult {
             BatchItemResult::Completed => "COMPLETED",
             BatchItemResult::Failed => "FAILED",
             BatchItemResult::Canceled => "CANCELED",
+            BatchItemResult::Skipped => "SKIPPED",
         }
     }
 }
@@ -229,12 +244,15 @@ pub struct BatchOperationExecution {
     /// In a command: the item's process instance; 0 if there is none.
     #[prost(int64, tag = "3")]
     pub process_instance_key: i64,
-    /// In an event: how the items have ended.
+    /// In an event, or the command for a rewind without `past`: how the items have ended.
     #[prost(enumeration = "BatchItemResult", tag = "4")]
     pub result: i32,
-    /// In an event: why the items have failed.
+    /// Why the items have failed, or were skipped.
     #[prost(string, tag = "5")]
     pub error_message: String,
+    /// The instance as it was at the point of a rewind. A record has it only if it is small.
+    #[prost(bytes = "vec", tag = "6")]
+    pub past: Vec<u8>,
 }
 
 /// A command to a whole batch operation, or its end.

@@ -28,6 +28,7 @@ mod protection;
 mod purge;
 mod resource;
 mod retry_backoff;
+mod rewind;
 mod scale;
 mod settings;
 mod timer_update;
@@ -59,6 +60,7 @@ pub use protection::*;
 pub use purge::*;
 pub use resource::*;
 pub use retry_backoff::*;
+pub use rewind::*;
 pub use scale::*;
 pub use settings::*;
 pub use timer_update::*;
@@ -141,7 +143,7 @@ record_values! {
     ClusterVariable(ClusterVariable), Expression(Expression), SecretReference(SecretReference),
     AsyncRequest(AsyncRequest), GlobalListener(GlobalListener), GlobalListenerBatch(GlobalListenerBatch),
     TimerUpdate(TimerUpdate), RetryBackoff(RetryBackoff), JobPause(JobPause), Scale(Scale), Settings(Settings),
-    Facts(Facts), AuditEntry(AuditEntry),
+    Facts(Facts), AuditEntry(AuditEntry), ProcessInstanceRewind(ProcessInstanceRewind),
     AgentDefinition(AgentDefinition), AgentInstance(AgentInstance), AgentHistory(AgentHistory), Identity(Identity);
     User, Group, Role, Tenant, MappingRule, Authorization: Box<IdentityEntry>
 }

@@ -146,7 +146,7 @@ pub(super) fn of(command: &Command) -> Rule<'_> {
         | Of::RuntimeInstruction(_) | Of::Scale(_) | Of::Settings(_) | Of::SignalSubscription(_)
         | Of::Timer(_) | Of::Variable(_) | Of::Identity(_) | Of::User(_) | Of::Group(_) | Of::Role(_)
         | Of::Tenant(_) | Of::MappingRule(_) | Of::Authorization(_) | Of::Facts(_)
-        | Of::AuditEntry(_) => INTERNAL,
+        | Of::AuditEntry(_) | Of::ProcessInstanceRewind(_) => INTERNAL,
     }
 }
 

@@ -15,7 +15,7 @@ use skep_protocol::{
     Command, Key, OperationReference, RecordValue,
 };
 
-use crate::behaviours::{channel, distribution};
+use crate::behaviours::{channel, distribution, returns};
 use crate::limits;
 use crate::processing::{Processing, Result};
 use crate::tables::batch_operations::{self, Part, Phase};
@@ -33,7 +33,7 @@ pub(crate) fn go_on(p: &mut Processing, operation: Key, mut part: Part) -> Resul
     part.is_running = false;
     let waits = match part.phase() {
         Phase::Collecting => true,
-        Phase::Executing => part.is_suspended,
+        Phase::Executing | Phase::Rewinding => part.is_suspended,
         Phase::Dropping => false,
     };
     if waits {
@@ -45,13 +45,16 @@ pub(crate) fn go_on(p: &mut Processing, operation: Key, mut part: Part) -> Resul
         return end(p, operation, &part);
     };
     let is_report_due = p.now() - part.reported_at >= limits::BATCH_REPORT_INTERVAL_MS;
-    if part.phase() == Phase::Executing && is_report_due {
+    if part.phase() != Phase::Dropping && is_report_due {
         part.reported_at = p.now();
         let intent = BatchOperationPartitionLifecycleIntent::ReportPartition;
         report(p, operation, &part, intent, None)?;
     }
-    part.is_running = true;
+    part.is_running = part.phase() != Phase::Rewinding;
     batch_operations::set_part(p.txn, operation, &part);
+    if !part.is_running {
+        return Ok(());
+    }
     let execute = BatchOperationExecution {
         batch_operation_key: operation.0,
         item_keys: vec![item.item_key],
@@ -68,6 +71,7 @@ pub(crate) fn go_on(p: &mut Processing, operation: Key, mut part: Part) -> Resul
 
 fn end(p: &mut Processing, operation: Key, part: &Part) -> Result<()> {
     batch_operations::end_part(p.txn, operation)?;
+    p.remembered.rewinds = None;
     if part.phase() == Phase::Dropping {
         return Ok(());
     }
@@ -106,12 +110,18 @@ pub(crate) fn items_ended(
     let Some(mut part) = batch_operations::part(p.txn, operation)? else {
         return Ok(());
     };
+    let creation = batch_operations::get(p.txn, operation)?;
     for &item in &items {
         batch_operations::delete_item(p.txn, operation, item);
+        if creation.as_ref().is_some_and(|it| it.rewind.is_some()) {
+            returns::watches::end(p, operation, Key(item))?;
+        }
         part.last_executed = part.last_executed.max(item);
     }
     match result {
-        BatchItemResult::Completed => part.completed += items.len() as u64,
+        BatchItemResult::Completed | BatchItemResult::Skipped => {
+            part.completed += items.len() as u64
+        }
         BatchItemResult::Failed => part.failed += items.len() as u64,
         BatchItemResult::Canceled => {}
     }
@@ -121,10 +131,11 @@ pub(crate) fn items_ended(
         process_instance_key: 0,
         result: result.into(),
         error_message,
+        past: Vec::new(),
     };
     p.event(operation, BatchOperationExecutionIntent::Executed, executed);
     // Only the index of the operation's own partition knows its creator.
-    let creator = batch_operations::get(p.txn, operation)?.and_then(creator);
+    let creator = creation.and_then(creator);
     if let Some(record) = p.outcome.records.last_mut() {
         record.actor = creator.map(Arc::new);
     }

@@ -92,10 +92,21 @@ pub(crate) fn forget(p: &mut Processing, scope: &ElementInstance) -> Result<()> 
     delete_after(p, scope.key, Key(0))
 }
 
+/// Like [`forget`], but leaves nothing to later commands: the scope may get new subscriptions.
+pub(crate) fn forget_at_once(p: &mut Processing, scope: &ElementInstance) -> Result<()> {
+    match scope.process.has_compensation {
+        true => delete_some(p, vec![(scope.key, Key(0))], usize::MAX),
+        false => Ok(()),
+    }
+}
+
 /// Deletes the next subscriptions of an ended scope and of the scopes in it, and schedules the rest.
 pub(crate) fn delete_after(p: &mut Processing, scope: Key, after: Key) -> Result<()> {
-    let mut path = vec![(scope, after)];
-    for _ in 0..limits::COMPENSATIONS_AT_ONCE {
+    delete_some(p, vec![(scope, after)], limits::COMPENSATIONS_AT_ONCE)
+}
+
+fn delete_some(p: &mut Processing, mut path: Vec<(Key, Key)>, most: usize) -> Result<()> {
+    for _ in 0..most {
         let Some((scope, after)) = path.pop() else {
             break;
         };

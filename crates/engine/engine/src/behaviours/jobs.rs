@@ -8,7 +8,7 @@ use crate::JobGroup;
 use crate::behaviours::incidents::{self, Failure, Step};
 use crate::behaviours::{agents, expressions, linked_resources, secrets};
 use crate::instances::ElementInstance;
-use crate::json::{ObjectBuilder, string};
+use crate::json::{Document, ObjectBuilder, string};
 use crate::processing::{Processing, Result};
 use crate::tables::jobs::{self, JobState, Place, ProcessQueue, Queue, StoredJob};
 
@@ -134,13 +134,33 @@ pub(crate) fn of_element(
     }
 }
 
+/// Tells workers the first key of a root instance that continues under a new one.
+pub(crate) fn add_original_key(instance: &ElementInstance, job: &mut values::Job) {
+    const HEADER: &str = "io.skep:originalInstanceKey";
+    let Some(given) = instance.given.as_ref().filter(|it| it.original_key > 0) else {
+        return;
+    };
+    let mut headers = ObjectBuilder::new();
+    for (name, value) in Document::parse(&job.custom_headers)
+        .unwrap_or_default()
+        .entries
+    {
+        if name != HEADER {
+            headers.entry(&name, &value);
+        }
+    }
+    headers.entry(HEADER, &string(&given.original_key.to_string()));
+    job.custom_headers = headers.finish();
+}
+
 /// Writes JOB CREATED.
 pub(crate) fn create(
     p: &mut Processing,
     instance: &ElementInstance,
-    job: values::Job,
+    mut job: values::Job,
 ) -> Result<()> {
     let key = p.next_key()?;
+    add_original_key(instance, &mut job);
     let stored = StoredJob {
         state: JobState::Activatable.into(),
         job,

@@ -489,6 +489,12 @@ pub(crate) fn instance_ended(
     instance: &ElementInstance,
     variables: Option<String>,
 ) -> Result<Option<Key>> {
+    release(p, instance)?;
+    calls::ended(p, instance, variables)
+}
+
+/// Frees what a process instance that has ended has held.
+pub(crate) fn release(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
     if instance.has_awaited_result {
         crate::tables::awaited_results::delete(p.txn, instance.key);
     }
@@ -500,6 +506,5 @@ pub(crate) fn instance_ended(
     message_starts::instance_ended(p, instance.key)?;
     message_starts::business_id_is_free(p, instance)?;
     deletions::instance_ended(p, instance)?;
-    super::erasures::instance_ended(p, instance.key)?;
-    calls::ended(p, instance, variables)
+    super::erasures::instance_ended(p, instance.key)
 }

@@ -31,7 +31,7 @@ use skep_protocol::{
 };
 use skep_state::Read;
 
-use crate::behaviours::{channel, distribution, message_queues};
+use crate::behaviours::{channel, deliveries, distribution, message_queues};
 use crate::due::Due;
 use crate::limits;
 use crate::processing::{Processing, Result};
@@ -81,6 +81,7 @@ pub(crate) fn begin(
         routing::message_partition(&subscription.correlation_key, p.config.message_partitions);
     subscription.subscription_partition = target.0;
     subscriptions::set(p.txn, key, &subscription);
+    deliveries::expect(p, key, &subscription)?;
     let mut create = to_message_side(key, &subscription, MessageSubscriptionIntent::Create);
     p.event(
         key,

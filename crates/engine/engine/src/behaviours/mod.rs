@@ -16,6 +16,7 @@ pub(crate) mod conditions;
 pub(crate) mod correlations;
 pub(crate) mod decisions;
 pub(crate) mod deletions;
+pub(crate) mod deliveries;
 pub(crate) mod deployed_versions;
 pub(crate) mod deployments;
 pub(crate) mod distribution;

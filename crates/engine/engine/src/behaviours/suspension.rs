@@ -19,7 +19,7 @@ use skep_protocol::{
 };
 
 use crate::behaviours::banned::process_instance_of;
-use crate::behaviours::{events, jobs as job_behaviour, messages, subscriptions};
+use crate::behaviours::{deliveries, events, jobs as job_behaviour, messages, subscriptions};
 use crate::instances::ElementInstance;
 use crate::limits;
 use crate::processing::{Processing, Result};
@@ -200,6 +200,8 @@ fn withdraw_job(p: &mut Processing, process_instance: Key, key: Key, before: &St
 
 /// Suspends a process instance, and withdraws the first of its jobs and subscriptions.
 pub(crate) fn suspend(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
+    // At the resumption, an overdue timer would come before the subscriptions are open again.
+    deliveries::deliver(p, true)?;
     let suspension = Suspension {
         path: vec![instance.key.0],
         ..Suspension::default()
@@ -302,6 +304,23 @@ pub(crate) fn instance_ends(p: &mut Processing, instance: &ElementInstance) -> R
     suspension.phase = Phase::Ending.into();
     suspensions::set(p.txn, instance.key, &suspension);
     Ok(())
+}
+
+/// Deletes the suspension of a process instance with all that waits, and returns its phase.
+pub(crate) fn discard(p: &mut Processing, instance: &ElementInstance) -> Result<Option<Phase>> {
+    if !instance.is_process() || !is_any(p)? {
+        return Ok(None);
+    }
+    let key = instance.key;
+    let phase = suspensions::get(p.txn, key)?.map(|it| it.phase());
+    for (position, _) in suspensions::commands(p.txn, key, 0, usize::MAX)? {
+        suspensions::delete_command(p.txn, key, position);
+    }
+    for one in suspensions::withdrawn(p.txn, key, 0, usize::MAX)? {
+        suspensions::delete_withdrawn(p.txn, key, one.key());
+    }
+    complete(p, key)?;
+    Ok(phase)
 }
 
 fn leave(p: &mut Processing, instance: Key, phase: Phase) -> Result<()> {

@@ -207,10 +207,12 @@ fn backlogs(txn: &dyn Txn) -> Result<Preview, StateError> {
 
 /// The definitions that come with an instance from a backup: the state may not have them.
 fn definitions_in(command: &Command) -> Vec<Key> {
-    let RecordValue::ProcessInstanceCreation(creation) = &command.value else {
-        return Vec::new();
+    let past = match &command.value {
+        RecordValue::ProcessInstanceCreation(creation) => &creation.past,
+        RecordValue::BatchOperationExecution(execution) => &execution.past,
+        _ => return Vec::new(),
     };
-    let past = PastInstance::decode(&*creation.past).unwrap_or_default();
+    let past = PastInstance::decode(&**past).unwrap_or_default();
     let keys = past.definitions.iter();
     keys.map(|definition| Key(definition.process_definition_key))
         .collect()
@@ -239,6 +241,7 @@ fn is_repair(command: &Command) -> bool {
             Intent::ProcessInstanceCreation(ProcessInstanceCreationIntent::Create),
             RecordValue::ProcessInstanceCreation(creation),
         ) => !creation.past.is_empty(),
+        (_, RecordValue::BatchOperationExecution(execution)) => !execution.past.is_empty(),
         (intent, _) => matches!(
             intent,
             Intent::ProcessInstance(

@@ -13,6 +13,7 @@
 mod changes;
 mod find;
 mod read;
+mod since;
 
 use prost::Message;
 use skep_protocol::values;
@@ -23,6 +24,7 @@ pub use find::{
     is_assigned, standing, variable,
 };
 pub use read::{PastError, Underway};
+pub use since::{PastRewind, Since};
 
 use crate::tables::element_instances::StoredElementInstance;
 use crate::tables::jobs::StoredJob;
@@ -59,6 +61,9 @@ pub struct PastInstance {
     /// Whether it comes back even if its history was deleted.
     #[prost(bool, tag = "8")]
     pub restores_erased: bool,
+    /// If set, it replaces the instance or its last successor, even one that still runs.
+    #[prost(message, optional, tag = "9")]
+    pub rewind: Option<PastRewind>,
 }
 
 /// The identifiers that only one active instance of a process may have.

@@ -201,6 +201,32 @@ impl PastInstance {
         Ok(())
     }
 
+    /// Adds its process definitions to those of other instances, and returns their additional size.
+    ///
+    /// # Errors
+    /// If the state cannot be read.
+    pub fn collect_definitions(
+        &mut self,
+        state: &dyn Read,
+        known: &mut BTreeMap<i64, values::Process>,
+    ) -> Result<usize, StateError> {
+        if self
+            .definition_keys()
+            .iter()
+            .all(|key| known.contains_key(key))
+        {
+            return Ok(0);
+        }
+        self.add_definitions(state)?;
+        let bytes = self.definitions.iter().map(Message::encoded_len).sum();
+        known.extend(
+            self.definitions
+                .drain(..)
+                .map(|it| (it.process_definition_key, it)),
+        );
+        Ok(bytes)
+    }
+
     /// The keys of its process definitions.
     pub fn definition_keys(&self) -> BTreeSet<i64> {
         let elements = self.elements.iter();
@@ -241,6 +267,13 @@ impl PastInstance {
         all.any(|one| {
             one.key == subscription.0 && one.value.state == process_message_subscriptions::OPENING
         })
+    }
+
+    /// The elements whose timers are due at a time.
+    pub fn overdue(&self, now: i64) -> impl Iterator<Item = &str> {
+        let timers = self.elements.iter().flat_map(|element| &element.timers);
+        let due = timers.filter(move |timer| timer.value.due_date <= now);
+        due.map(|timer| &*timer.value.target_element_id)
     }
 
     /// The JSON of its variables, and of those that it is about to receive.

@@ -15,7 +15,7 @@ use skep_protocol::{
     Key, PartitionId, RecordValue, Rejection, Tenant,
 };
 
-use crate::behaviours::{batch_operations as behaviour, distribution};
+use crate::behaviours::{batch_operations as behaviour, distribution, returns};
 use crate::processing::{Processing, Result};
 use crate::tables::batch_operations::{self, Phase, Totals};
 
@@ -88,6 +88,7 @@ fn check(value: &BatchOperationCreation) -> std::result::Result<(), Rejection> {
         }
         BatchOperationType::UpdateJob if value.job_changes.is_none() => "a change",
         BatchOperationType::UpdateTimer if value.timer_update.is_none() => "a change",
+        BatchOperationType::RewindProcessInstance if value.rewind.is_none() => "a point",
         _ => return Ok(()),
     };
     let reason = format!(
@@ -117,6 +118,9 @@ fn collect(p: &mut Processing, command: &Command, value: &BatchOperationChunk) -
     });
     for item in &added.items {
         batch_operations::add_item(p.txn, operation, item);
+        if creation.rewind.is_some() {
+            returns::watches::begin(p, operation, Key(item.item_key))?;
+        }
     }
     part.total += added.items.len() as u64;
     let intent = BatchOperationChunkIntent::Created;
@@ -125,7 +129,10 @@ fn collect(p: &mut Processing, command: &Command, value: &BatchOperationChunk) -
     }
     p.respond(operation, intent, added);
     if value.is_last {
-        part.phase = Phase::Executing.into();
+        part.set_phase(match creation.rewind {
+            Some(_) => Phase::Rewinding,
+            None => Phase::Executing,
+        });
     }
     behaviour::go_on(p, operation, part)
 }

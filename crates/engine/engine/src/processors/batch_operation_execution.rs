@@ -16,7 +16,7 @@ use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
 use crate::processors::{
     history_deletion, incident, job, process_instance, process_instance_migration,
-    process_instance_modification, timer_update,
+    process_instance_modification, process_instance_rewind, timer_update,
 };
 use crate::tables::batch_operations::{self, Phase};
 use crate::tables::element_instances::ElementState;
@@ -28,6 +28,10 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     let RecordValue::BatchOperationExecution(value) = &command.value else {
         unreachable!("a BATCH_OPERATION_EXECUTION command carries an execution");
     };
+    // Only the items of a rewind are not executed by follow-up commands.
+    if !p.is_continuation() && p.source == p.context.first_position {
+        return process_instance_rewind::process(p, command, value);
+    }
     let operation = Key(value.batch_operation_key);
     let part = batch_operations::part(p.txn, operation)?;
     let creation = batch_operations::get(p.txn, operation)?;
@@ -52,7 +56,9 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
             };
             behaviour::items_ended(p, operation, vec![*item], result, message)
         }
-        Phase::Executing | Phase::Collecting => behaviour::go_on(p, operation, part),
+        Phase::Executing | Phase::Collecting | Phase::Rewinding => {
+            behaviour::go_on(p, operation, part)
+        }
     }
 }
 
@@ -183,8 +189,8 @@ pub(crate) fn command_for(
             };
             Command::new(item, HistoryDeletionIntent::Delete, value)
         }
-        BatchOperationType::Unspecified => {
-            unreachable!("a batch operation without a type is refused")
+        kind @ (BatchOperationType::Unspecified | BatchOperationType::RewindProcessInstance) => {
+            unreachable!("the items of {kind:?} have no command")
         }
     }))
 }

@@ -36,6 +36,7 @@ pub(crate) mod process_instance_creation;
 pub(crate) mod process_instance_migration;
 pub(crate) mod process_instance_modification;
 pub(crate) mod process_instance_return;
+pub(crate) mod process_instance_rewind;
 pub(crate) mod process_instance_suspension;
 pub(crate) mod process_message_subscription;
 pub(crate) mod purge;

@@ -7,12 +7,16 @@ use prost::Message;
 use skep_protocol::{Command, Key, ProcessInstanceCreationIntent, Rejection, values};
 
 use crate::behaviours::returns;
+use crate::instances::ElementInstance;
 use crate::past::PastInstance;
 use crate::processing::{Processing, Result};
 
 /// Evaluates the creation of an instance from `past`.
 pub(crate) fn process(p: &mut Processing, command: &Command, past: &[u8]) -> Result<()> {
-    let Ok(past) = PastInstance::decode(past) else {
+    let Some(past) = PastInstance::decode(past)
+        .ok()
+        .filter(|it| it.rewind.is_none())
+    else {
         let reason = "Expected the content of a process instance, but it cannot be read";
         p.reject(command, Rejection::invalid_argument(reason));
         return Ok(());
@@ -28,20 +32,8 @@ pub(crate) fn process(p: &mut Processing, command: &Command, past: &[u8]) -> Res
         p.reject(command, forbidden.unwrap_or(rejection));
         return Ok(());
     }
-    let definitions: Vec<Key> = past
-        .definitions
-        .iter()
-        .map(|definition| Key(definition.process_definition_key))
-        .collect();
-    let instance = match returns::bring_back(p, past)? {
-        Ok(instance) => instance,
-        Err(refused) => {
-            p.take_back(command, refused.rejection);
-            for definition in definitions {
-                p.definitions.forget(definition);
-            }
-            return Ok(());
-        }
+    let Some(instance) = bring_back(p, command, past)? else {
+        return Ok(());
     };
     let created = values::ProcessInstanceCreation {
         bpmn_process_id: instance.process.id.to_string(),
@@ -56,4 +48,24 @@ pub(crate) fn process(p: &mut Processing, command: &Command, past: &[u8]) -> Res
     p.event(key, ProcessInstanceCreationIntent::Created, created.clone());
     p.respond(key, ProcessInstanceCreationIntent::Created, created);
     Ok(())
+}
+
+/// Brings an instance back, or rejects the command.
+pub(super) fn bring_back(
+    p: &mut Processing,
+    command: &Command,
+    past: PastInstance,
+) -> Result<Option<ElementInstance>> {
+    let definitions = past.definitions.iter();
+    let definitions = Vec::from_iter(definitions.map(|it| Key(it.process_definition_key)));
+    match returns::bring_back(p, past)? {
+        Ok(instance) => Ok(Some(instance)),
+        Err(refused) => {
+            p.take_back(command, refused.rejection);
+            for definition in definitions {
+                p.definitions.forget(definition);
+            }
+            Ok(None)
+        }
+    }
 }

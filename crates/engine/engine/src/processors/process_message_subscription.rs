@@ -6,10 +6,10 @@ use skep_protocol::{
     RecordValue, Rejection, values,
 };
 
-use crate::behaviours::events::{self, Trigger};
+use crate::behaviours::deliveries::{expect, take, take_restored};
 use crate::behaviours::{channel, messages as correlation};
 use crate::processing::{Processing, Result};
-use crate::tables::{inboxes, process_message_subscriptions as subscriptions};
+use crate::tables::process_message_subscriptions as subscriptions;
 
 /// Evaluates a PROCESS_MESSAGE_SUBSCRIPTION command.
 pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
@@ -54,7 +54,7 @@ fn opened(
                 ProcessMessageSubscriptionIntent::Created,
                 subscription.clone(),
             );
-            take_restored(p, command.key, subscription)?;
+            expect(p, command.key, &subscription)?;
         }
         Some(subscription) => {
             let state = if subscription.state == subscriptions::CLOSING {
@@ -98,7 +98,7 @@ fn correlate(
 ) -> Result<()> {
     let found = match found {
         // Restored messages are older than those in the buffer.
-        Some(new) if new.state == subscriptions::OPENING => take_restored(p, command.key, new)?,
+        Some(open) if open.state != subscriptions::CLOSING => take_restored(p, command.key, open)?,
         found => found,
     };
     let is_gone = found.is_none();
@@ -134,74 +134,6 @@ fn correlate(
         close_orphan(p, command, value)?;
     }
     Ok(())
-}
-
-/// Correlates the messages that were restored with the instance to a subscription that has just
-/// opened. Returns the subscription, unless a message has ended it.
-fn take_restored(
-    p: &mut Processing,
-    key: Key,
-    subscription: values::ProcessMessageSubscription,
-) -> Result<Found> {
-    let element = Key(subscription.element_instance_key);
-    let given = p.instance(element)?.and_then(|instance| instance.given);
-    let Some(owner) = given.map(|given| Key(given.inbox)).filter(|key| key.0 > 0) else {
-        return Ok(Some(subscription));
-    };
-    for message in inboxes::matching(p.txn, owner, &subscription)? {
-        if !take(p, key, &message, subscription.clone())? {
-            break;
-        }
-        inboxes::remove(p.txn, owner, &message);
-        if subscription.interrupting {
-            let close =
-                correlation::to_message_side(key, &subscription, MessageSubscriptionIntent::Delete);
-            channel::send(p, PartitionId(subscription.subscription_partition), close)?;
-            break;
-        }
-    }
-    subscriptions::get(p.txn, element, key)
-}
-
-/// Passes the message to the element. A subscription that ends with this message is deleted first,
-/// so that the effects of the message do not close it.
-fn take(
-    p: &mut Processing,
-    key: Key,
-    value: &values::ProcessMessageSubscription,
-    mut subscription: values::ProcessMessageSubscription,
-) -> Result<bool> {
-    let before = subscription.clone();
-    match subscription.interrupting {
-        true => subscriptions::delete(p.txn, key, &subscription),
-        false => {
-            subscription.state = subscriptions::OPEN;
-            subscriptions::set(p.txn, key, &subscription);
-        }
-    }
-    let element_instance = Key(subscription.element_instance_key);
-    match events::trigger(
-        p,
-        element_instance,
-        &subscription.element_id,
-        &value.variables,
-    )? {
-        Trigger::Accepted => {
-            subscription.message_key = value.message_key;
-            subscription.variables.clone_from(&value.variables);
-            subscription.trace_parent.clone_from(&value.trace_parent);
-            p.event(
-                key,
-                ProcessMessageSubscriptionIntent::Correlated,
-                subscription,
-            );
-            Ok(true)
-        }
-        Trigger::Refused => {
-            subscriptions::set(p.txn, key, &before);
-            Ok(false)
-        }
-    }
 }
 
 /// The message's side has confirmed that the subscription is closed.

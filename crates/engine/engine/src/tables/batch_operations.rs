@@ -28,6 +28,8 @@ pub enum Phase {
     Executing = 1,
     /// It drops those that are left.
     Dropping = 2,
+    /// It waits for the past state of each, which its leader reads from the log archive.
+    Rewinding = 3,
 }
 
 /// How far a partition is with a batch operation.
@@ -119,6 +121,18 @@ pub struct Uncollected {
 /// # Errors
 /// If the state cannot be read.
 pub fn uncollected(state: &dyn Read, limit: usize) -> Result<Vec<Uncollected>, StateError> {
+    in_phase(state, Phase::Collecting, limit)
+}
+
+/// The same for any phase.
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn in_phase(
+    state: &dyn Read,
+    phase: Phase,
+    limit: usize,
+) -> Result<Vec<Uncollected>, StateError> {
     let mut found = Vec::new();
     let table = TableKey::new(prefix::BATCH_OPERATION_PARTS);
     scan(state, &table, |key, value| {
@@ -126,7 +140,7 @@ pub fn uncollected(state: &dyn Read, limit: usize) -> Result<Vec<Uncollected>, S
             return Ok(Visit::Stop);
         }
         let part: Part = decode(key, value)?;
-        if part.phase() == Phase::Collecting {
+        if part.phase() == phase {
             found.push((Key(KeyReader::new(key).i64()), part));
         }
         Ok(Visit::Next)
@@ -208,7 +222,10 @@ pub(crate) fn item(
 
 /// The first items behind one, up to `limit`. The caller names the last item that was deleted, so
 /// that this does not pass the traces of all deleted ones.
-pub(crate) fn items_after(
+///
+/// # Errors
+/// If the state cannot be read.
+pub fn items_after(
     state: &dyn Read,
     operation: Key,
     after: i64,

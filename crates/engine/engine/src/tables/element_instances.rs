@@ -153,6 +153,9 @@ pub struct Given {
     /// Its trace, if it is sampled.
     #[prost(message, optional, tag = "12")]
     pub trace: Option<Trace>,
+    /// The first key of its process instance, if that was restored or rewound under a new one.
+    #[prost(int64, tag = "13")]
+    pub original_key: i64,
 }
 
 /// The trace of a root process instance and of all instances that it calls.
@@ -170,6 +173,7 @@ impl Given {
     /// What a called process instance inherits.
     pub(crate) fn to_called(&self) -> Option<Given> {
         let given = Given {
+            original_key: 0,
             terminate_after: Vec::new(),
             ..self.clone()
         };

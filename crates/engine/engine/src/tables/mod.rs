@@ -58,6 +58,7 @@ pub mod timers;
 pub mod user_tasks;
 pub mod variables;
 pub(crate) mod versions;
+pub(crate) mod watches;
 pub(crate) mod withdrawn_versions;
 
 use prost::Message;
@@ -240,7 +241,7 @@ tables! {
         pub const TASK_TRANSITIONS: u8 = 32;
         /// Process instances of a definition: (definition, process instance).
         pub const PROCESS_INSTANCES_BY_DEFINITION: u8 = 36;
-        /// Ended process instances that were brought back, by their former key.
+        /// The successors of restored process instances, and the points of rewound ones.
         pub const RETURNED_INSTANCES: u8 = 37;
         /// Buffered messages that were restored with a process instance.
         pub const INBOXES: u8 = 110;
@@ -302,6 +303,8 @@ tables! {
         pub const BATCH_OPERATION_PARTS: u8 = 91;
         /// Items of batch operations that have not had their turn: (batch operation, item).
         pub const BATCH_OPERATION_ITEMS: u8 = 92;
+        /// What instances do while they wait for their rewind: (batch operation, root instance).
+        pub const REWIND_WATCHES: u8 = 159;
         /// How far all partitions are with the batch operations that this one has created.
         pub const BATCH_OPERATION_TOTALS: u8 = 93;
         /// Activatable jobs with a priority or a lease: (type, queue, negative priority, key).

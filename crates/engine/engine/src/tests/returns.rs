@@ -16,7 +16,7 @@ use super::unique_business_ids::{self as unique, text_of};
 use super::world::World;
 use crate::past::{self, PastInstance, Underway};
 use crate::tables::prefix;
-use crate::{EngineConfig, Rules, TimeZone, before_ends};
+use crate::{EngineConfig, Replayer, Rules, TimeZone};
 
 /// A correlation key of partition 2.
 fn key() -> String {
@@ -54,15 +54,18 @@ fn newest(world: &World) -> Key {
         .unwrap()
 }
 
-fn submit(world: &mut World, partition: u32, past: &PastInstance) -> ResponseResult {
+fn return_of(past: &PastInstance) -> Command {
     let creation = values::ProcessInstanceCreation {
         process_definition_key: -1,
         past: past.encode_to_vec(),
         ..Default::default()
     };
     let intent = ProcessInstanceCreationIntent::Create;
-    let command = Command::new(past.key(), intent, creation);
-    let answer = world.client(partition, command);
+    Command::new(past.key(), intent, creation)
+}
+
+fn submit(world: &mut World, partition: u32, past: &PastInstance) -> ResponseResult {
+    let answer = world.client(partition, return_of(past));
     world.settle();
     answer
 }
@@ -170,6 +173,36 @@ fn a_successor_prevents_a_restore_and_the_reverse() {
 }
 
 #[test]
+fn restored_messages_do_not_wait_for_the_partition_of_their_key() {
+    let mut world = World::new(PARTITIONS, 7);
+    let process = ProcessBuilder::new("wait")
+        .start()
+        .message_catch("first", "m", "=key")
+        .message_catch("second", "n", "=key");
+    let xml = process.service_task("ship", "ship").xml();
+    let body = xml.find("<bpmn:message").unwrap()..xml.find("</bpmn:definitions").unwrap();
+    deploy(&mut world, &xml[body]);
+    let instance = create(&mut world, 1, &key());
+    world.settle();
+    let mut past = taken(&world, instance);
+    cancel(&mut world, instance);
+    past.inbox = Vec::from(["m", "n"].map(|name| values::ProcessMessageSubscription {
+        message_name: name.to_owned(),
+        correlation_key: key(),
+        bpmn_process_id: "wait".to_owned(),
+        variables: "{}".to_owned(),
+        ..Default::default()
+    }));
+    world.client(1, return_of(&past)).unwrap();
+    // Otherwise an overdue timer could fire meanwhile.
+    assert_eq!(world.partition(1).keys(JobIntent::Created).len(), 1);
+    world.settle();
+    let restored = newest(&world);
+    cancel(&mut world, restored);
+    assert_nothing_is_left(&world, 7);
+}
+
+#[test]
 fn work_in_the_batch_of_the_end_is_kept() {
     let mut world = World::new(1, 7);
     let process = ProcessBuilder::new("wait")
@@ -212,24 +245,19 @@ fn work_in_the_batch_of_the_end_is_kept() {
     };
     let found = |batch: &Batch| {
         let mut found = Vec::new();
-        before_ends(
-            &before,
-            batch,
-            &config,
-            &[instance, other].into(),
-            &mut |end| {
+        Replayer::new(config.clone())
+            .before_ends(&before, batch, &[instance, other].into(), &mut |end| {
                 let elements = past::standing(end.state, end.key, 9)?.into_iter();
                 found.extend(elements.map(|one| format!("{} {}", one.element_id, end.is_exact)));
                 Ok(())
-            },
-        )
-        .unwrap();
+            })
+            .unwrap();
         found
     };
     assert_eq!(found(&batch), ["ship true", "pay true"]);
-    // A result that differs from the log is not used.
+    // A result that differs from the log is not used. The other instance does not depend on it.
     batch.records[1].key = Key(1);
-    assert_eq!(found(&batch), ["pay false"]);
+    assert_eq!(found(&batch), ["pay false", "pay true"]);
 }
 
 #[test]

@@ -46,7 +46,7 @@ fn create(harness: &mut Harness, creation: values::BatchOperationCreation) -> Re
     harness.ask(create.referred_to_as(OperationReference(70)))
 }
 
-fn found(operation: Key, items: &[Key], is_last: bool) -> Command {
+pub fn found(operation: Key, items: &[Key], is_last: bool) -> Command {
     let item = |item: &Key| values::BatchOperationItem {
         item_key: item.0,
         process_instance_key: item.0,

@@ -32,7 +32,7 @@ pub struct Harness {
     pub checks: bool,
     requests: u64,
     damaged: bool,
-    config: EngineConfig,
+    pub config: EngineConfig,
     pub records: Vec<Record>,
     pub responses: BTreeMap<u64, ResponseResult>,
 }

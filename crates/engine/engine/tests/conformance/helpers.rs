@@ -133,7 +133,7 @@ values! {
     AdHocSubProcessInstruction, BatchOperationExecution, BatchOperationLifecycleManagement, BatchOperationPartitionLifecycle,
     CompensationSubscription, ConditionalEvaluation, ConditionalSubscription, Decision,
     DecisionEvaluation, Deployment, Error, Escalation, Form, Job, JobBatch, Process, ProcessEvent, ProcessInstance, ProcessInstanceCreation, ProcessInstanceMigration,
-    ProcessInstanceModification, ProcessInstanceResult, ProcessMessageSubscription, Resource, Timer,
+    ProcessInstanceModification, ProcessInstanceResult, ProcessInstanceRewind, ProcessMessageSubscription, Resource, Timer,
     UserTask,
     Variable,
 }

@@ -61,6 +61,7 @@ mod random;
 mod references;
 mod renewals;
 mod returns;
+mod rewinds;
 mod safety;
 mod scopes;
 mod scripts;

@@ -50,7 +50,7 @@ fn there_and_back(harness: &mut Harness, instance: Key) -> Key {
 
 /// The events from a record on, without keys. The random steps update retries for all incidents that
 /// there ever were, and so those of jobs that an instance had before it ended.
-fn events_from(harness: &Harness, from: usize) -> Vec<String> {
+pub fn events_from(harness: &Harness, from: usize) -> Vec<String> {
     let events = harness.records[from..].iter();
     let events = events.filter(|record| {
         record.record_type == RecordType::Event && record.intent != JobIntent::RetriesUpdated.into()

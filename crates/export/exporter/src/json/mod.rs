@@ -123,6 +123,7 @@ fn put_value(object: &mut Object<'_>, value: &RecordValue, key: Key) {
         RecordValue::AuditEntry(value) => operations::audit_entry(object, value),
         RecordValue::Scale(value) => operations::scale(object, value),
         RecordValue::TimerUpdate(value) => operations::timer_update(object, value),
+        RecordValue::ProcessInstanceRewind(value) => operations::rewind(object, value),
         RecordValue::JobPause(value) => operations::job_pause(object, value),
         RecordValue::RetryBackoff(value) => operations::retry_backoff(object, value),
         RecordValue::Clock(value) => operations::clock(object, value),

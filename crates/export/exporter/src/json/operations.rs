@@ -2,8 +2,8 @@
 
 use skep_protocol::values::{
     ActivateInstruction, AuditEntry, Checkpoint, Clock, Facts, JobPause, MappingInstruction,
-    MoveInstruction, ProcessInstanceMigration, ProcessInstanceModification, Purge,
-    ResourceDeletion, RetryBackoff, Scale, Settings, TimerUpdate, VariableInstruction,
+    MoveInstruction, ProcessInstanceMigration, ProcessInstanceModification, ProcessInstanceRewind,
+    Purge, ResourceDeletion, RetryBackoff, Scale, Settings, TimerUpdate, VariableInstruction,
 };
 
 use super::writer::Object;
@@ -201,6 +201,28 @@ pub(super) fn settings(object: &mut Object<'_>, value: &Settings) {
     if let Some(steps) = value.expression_steps_max {
         object.number("expressionMaxSteps", steps as i64);
     }
+}
+
+pub(super) fn rewind(object: &mut Object<'_>, value: &ProcessInstanceRewind) {
+    object
+        .number("processInstanceKey", value.process_instance_key)
+        .optional("formerProcessInstanceKey", value.former_key)
+        .optional("batchOperationKey", value.batch_operation_key)
+        .optional("pointTime", value.point_time)
+        .text("reason", &value.reason)
+        .numbers(
+            "abandonedElementInstanceKeys",
+            value.abandoned.elements.iter().copied(),
+        )
+        .numbers(
+            "replacedElementInstanceKeys",
+            value.replaced.elements.iter().copied(),
+        )
+        .numbers(
+            "deletedVariableKeys",
+            value.deleted_variables.iter().copied(),
+        )
+        .tenant();
 }
 
 pub(super) fn job_pause(object: &mut Object<'_>, value: &JobPause) {

@@ -235,6 +235,9 @@ impl Changes {
 pub(crate) const NO_INSTANCE: i64 = (1 << 51) - 1;
 
 fn deletion(tombstone: RowRef<'_>) -> Option<Deletion> {
+    if let Cell::Number(key) = tombstone.get(TombstoneColumn::VariableKey) {
+        return Some(Deletion::Variable(key));
+    }
     let instance = tombstone.get(TombstoneColumn::ProcessInstanceKey);
     Some(
         match (instance, tombstone.get(TombstoneColumn::EvaluationKey)) {

@@ -146,6 +146,8 @@ pub enum Deletion {
     ProcessInstance(i64),
     /// The decision instances with this `decisionEvaluationKey`.
     DecisionEvaluation(i64),
+    /// A variable that a rewind has taken back.
+    Variable(i64),
     /// A purge: all rows with a position before this one.
     Before(Position),
 }

@@ -22,7 +22,7 @@ use skep_protocol::{
 };
 use skep_query::{
     AuditLogColumn as Column, BatchOperationColumn, Entity, IncidentColumn, ProcessInstanceColumn,
-    enums,
+    enums, shown_instant,
 };
 
 use super::choices::choice;
@@ -70,9 +70,9 @@ const fn of_intent(intent: Intent) -> Option<Operation> {
         Intent::ProcessInstance(ProcessInstanceIntent::Resume) => {
             const { resource("RESUME", "PROCESS_INSTANCE") }
         }
-        Intent::ProcessInstanceModification(_) | Intent::TimerUpdate(_) => {
-            const { resource("MODIFY", "PROCESS_INSTANCE") }
-        }
+        Intent::ProcessInstanceModification(_)
+        | Intent::ProcessInstanceRewind(_)
+        | Intent::TimerUpdate(_) => const { resource("MODIFY", "PROCESS_INSTANCE") },
         Intent::ProcessInstanceMigration(_) => const { resource("MIGRATE", "PROCESS_INSTANCE") },
         Intent::Incident(IncidentIntent::Resolve) => const { resource("RESOLVE", "INCIDENT") },
         Intent::VariableDocument(_) => const { resource("UPDATE", "VARIABLE") },
@@ -249,6 +249,8 @@ fn is_of_client(fold: &Fold, record: &Record) -> bool {
         }
         // The other changes of an update have events of their own.
         RecordValue::Job(job) if record.intent == JobIntent::Updated.into() => job.skips_back_off(),
+        // A restore has the entry of its creation.
+        RecordValue::ProcessInstanceRewind(rewind) => rewind.batch_operation_key > 0,
         RecordValue::ResourceDeletion(deletion) => !deletion.is_distributed,
         RecordValue::ProcessInstanceCreation(creation) => !creation.is_by_event(record.key),
         RecordValue::HistoryDeletion(deletion) => !(deletion.is_definition || deletion.is_repeated),
@@ -517,10 +519,10 @@ fn about<'r>(fold: &mut Fold<'_, 'r>, record: &'r Record) -> Result<About<'r>> {
             about.resource = Some(value.resource_key);
             about.form = fold.rows.get(Entity::Form, about.key)?.map(|_| about.key);
         }
-        RecordValue::BatchOperationCreation(_) => about.batch_type = batch_type(fold, key)?,
-        RecordValue::BatchOperationLifecycleManagement(value) => {
-            about.key = value.batch_operation_key;
-            about.batch_type = batch_type(fold, about.key)?;
+        RecordValue::ProcessInstanceRewind(_)
+        | RecordValue::BatchOperationCreation(_)
+        | RecordValue::BatchOperationLifecycleManagement(_) => {
+            about_batch(fold, record, &mut about)?
         }
         RecordValue::HistoryDeletion(value) => {
             about.key = value.resource_key;
@@ -529,6 +531,37 @@ fn about<'r>(fold: &mut Fold<'_, 'r>, record: &'r Record) -> Result<About<'r>> {
         _ => waits::describe(fold, record, &mut about)?,
     }
     Ok(about)
+}
+
+/// Describes a record of a batch operation, or the rewind of one of its items.
+fn about_batch(fold: &mut Fold, record: &Record, about: &mut About) -> Result<()> {
+    let Key(key) = record.key;
+    match &record.value {
+        RecordValue::ProcessInstanceRewind(value) => {
+            (about.key, about.process_instance) = (value.key_at_point, Some(key));
+            let rewound = format!("Rewound to {}", shown_instant(value.point_time));
+            about.description = with_reason(rewound, &value.reason).into();
+        }
+        RecordValue::BatchOperationCreation(value) => {
+            about.batch_type = batch_type(fold, key)?;
+            if let Some(rewind) = &value.rewind {
+                about.description = with_reason("Rewind".to_owned(), &rewind.reason).into();
+            }
+        }
+        RecordValue::BatchOperationLifecycleManagement(value) => {
+            about.key = value.batch_operation_key;
+            about.batch_type = batch_type(fold, about.key)?;
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+fn with_reason(action: String, reason: &str) -> String {
+    match reason {
+        "" => action,
+        reason => format!("{action}: {reason}"),
+    }
 }
 
 fn batch_type(fold: &mut Fold, operation: i64) -> Result<Option<i64>> {

@@ -89,6 +89,20 @@ fn plan(value: &BatchOperationCreation) -> Value {
             };
             json!({"timerUpdate": change})
         }
+        BatchOperationType::RewindProcessInstance => {
+            let rewind = value.rewind.clone().unwrap_or_default();
+            let given = |text: &str| Some(text.to_owned()).filter(|it| !it.is_empty());
+            json!({"rewind": {
+                "beforeJob": given(&rewind.point.job_type),
+                "worker": given(&rewind.point.worker),
+                "beforeElement": given(&rewind.point.element_id),
+                "to": rewind.point.time.map(shown_instant),
+                "after": (rewind.after > 0).then(|| shown_instant(rewind.after)),
+                "withoutMessages": rewind.drops_messages,
+                "again": rewind.again,
+                "reason": given(&rewind.reason),
+            }})
+        }
         _ => Value::Null,
     }
 }

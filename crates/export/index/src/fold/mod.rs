@@ -31,6 +31,7 @@ mod model;
 mod purge;
 mod resources;
 mod retry_backoffs;
+mod rewinds;
 mod subscriptions;
 mod timers;
 mod user_tasks;
@@ -287,6 +288,7 @@ fn event_needs(intent: Intent) -> Need {
         | Intent::Form(_)
         | Intent::Resource(_)
         | Intent::ProcessInstanceBusinessId(_)
+        | Intent::ProcessInstanceRewind(_)
         | Intent::Variable(_)
         | Intent::UserTask(_)
         | Intent::MessageStartEventSubscription(_)
@@ -402,6 +404,7 @@ fn wait_record(fold: &mut Fold) -> Result<()> {
 
 fn batch_event(fold: &mut Fold, intent: Intent, value: &RecordValue) -> Result<()> {
     match (intent, value) {
+        (_, RecordValue::ProcessInstanceRewind(value)) => rewinds::event(fold, value),
         (_, RecordValue::BatchOperationCreation(value)) => batches::created(fold, value),
         (_, RecordValue::BatchOperationChunk(value)) => batches::found(fold, value),
         (_, RecordValue::BatchOperationExecution(value)) => batches::executed(fold, value),

@@ -2,7 +2,7 @@
 
 use super::entity;
 use crate::Class::{Choice, Json, Key, Ordered, Plain, Text};
-use crate::enums::{ELEMENT_INSTANCE_STATE, ELEMENT_TYPE, PROCESS_INSTANCE_STATE};
+use crate::enums::{ELEMENT_INSTANCE_STATE, ELEMENT_TYPE, PROCESS_INSTANCE_STATE, REWIND_STATE};
 use crate::field::Field;
 
 entity! {
@@ -25,6 +25,9 @@ entity! {
         TenantId = Field::text("tenantId").by(Text).sorted(),
         Tags = Field::texts("tags"),
         BusinessId = Field::text("businessId").or_null().by(Text).sorted(),
+        FormerKey = Field::key("formerProcessInstanceKey").or_null().by(Key),
+        SuccessorKey = Field::key("successorProcessInstanceKey").or_null().by(Key),
+        RewindDate = Field::instant("rewindDate").or_null().by(Ordered),
         OpenIncidents = Field::number("openIncidents").or_null().hidden(),
         RetryItem = Field::number("retryItem").or_null().hidden(),
         Stamp = Field::STAMP,
@@ -48,6 +51,7 @@ entity! {
         HasIncident = Field::flag("hasIncident").by(Plain),
         IncidentKey = Field::key("incidentKey").or_null().by(Key).sorted(),
         TenantId = Field::text("tenantId").by(Text).sorted(),
+        RewindState = Field::choice("rewindState", REWIND_STATE).or_null().by(Choice),
         ScopeKey = Field::key("elementInstanceScopeKey").or_null().by(Key).hidden(),
         OpenIncidents = Field::number("openIncidents").or_null().hidden(),
         RetryItem = Field::number("retryItem").or_null().hidden(),
@@ -66,6 +70,7 @@ entity! {
         DefinitionKey = Field::key("processDefinitionKey"),
         DefinitionId = Field::text("processDefinitionId"),
         TenantId = Field::text("tenantId"),
+        RewindState = Field::choice("rewindState", REWIND_STATE).or_null().by(Choice),
     }
 }
 

@@ -96,6 +96,7 @@ entity! {
         Row = Field::key("row").hidden(),
         ProcessInstanceKey = Field::key("processInstanceKey").or_null().hidden(),
         EvaluationKey = Field::key("decisionEvaluationKey").or_null().hidden(),
+        VariableKey = Field::key("variableKey").or_null().hidden(),
         Timestamp = Field::instant("timestamp").hidden(),
         Stamp = Field::STAMP,
     }

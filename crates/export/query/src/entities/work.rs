@@ -4,7 +4,7 @@ use super::entity;
 use crate::Class::{Choice, Key, Ordered, Plain, Text};
 use crate::enums::{
     ELEMENT_TYPE, INCIDENT_ERROR_TYPE, INCIDENT_STATE, JOB_KIND, JOB_LISTENER_EVENT_TYPE,
-    JOB_PHASE, JOB_STATE, USER_TASK_STATE, WAIT_STATE_TYPE,
+    JOB_PHASE, JOB_STATE, REWIND_STATE, USER_TASK_STATE, WAIT_STATE_TYPE,
 };
 use crate::field::Field;
 
@@ -62,6 +62,7 @@ entity! {
         Priority = Field::number("priority").by(Ordered).sorted(),
         BusinessId = Field::text("businessId").or_null(),
         BackoffEndTime = Field::instant("backoffEndTime").or_null(),
+        RewindState = Field::choice("rewindState", REWIND_STATE).or_null().by(Choice),
         Phase = Field::choice("phase", JOB_PHASE).or_null().by(Choice).hidden(),
         Stamp = Field::STAMP,
     }
@@ -110,6 +111,7 @@ entity! {
         FormKey = Field::key("formKey").or_null().by(Key),
         Tags = Field::texts("tags"),
         BusinessId = Field::text("businessId").or_null().by(Text).sorted(),
+        RewindState = Field::choice("rewindState", REWIND_STATE).or_null().by(Choice),
         Stamp = Field::STAMP,
     }
 }

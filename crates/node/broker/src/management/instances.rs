@@ -4,14 +4,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use prost::Message;
 use serde_json::Value;
 use skep_admin::diverged::Divergence;
 use skep_admin::instances::{Requester, Restoration};
-use skep_admin::{ListDiverged, Reply, StartInstanceRestoration};
+use skep_admin::{ListDiverged, Reply, RequestError, StartInstanceRestoration, StartRewindPreview};
 use skep_blob::BlobRef;
+use skep_cluster::batch_operations::rewinds;
 use skep_cluster::router::Router;
 use skep_config::BrokerConfig;
 use skep_protocol::node_message::SiteRole;
+use skep_protocol::values::BatchOperationCreation;
 use skep_query::Entity;
 use skep_recovery::diverged::Divergences;
 use skep_recovery::instances::{Cluster, Jobs, Limits, Refusal, Restorer, Submission, Submitted};
@@ -78,6 +81,36 @@ pub async fn start(node: &ManagedNode, request: StartInstanceRestoration) -> Rep
     let (restorations, jobs) = (&node.restorations, &node.restorations.jobs);
     let restorer = restorations.restorer(node.store()?, &node.router, request.requester.clone());
     let id = jobs.start(restorer, request.selection, request.requester.clone())?;
+    jobs.get(&id, request.requester.as_ref()).await
+}
+
+impl ManagedNode {
+    /// Reads the continuous backup for rewinds.
+    pub fn archive(&self) -> Reply<Restorer> {
+        let restorations = &self.restorations;
+        match self.store() {
+            Ok(store) if restorations.config.backup.continuous.is_some() => {
+                Ok(restorations.restorer(store, &self.router, None))
+            }
+            _ => Err(RequestError::Invalid(
+                "A rewind reads the past from the continuous backup, but this cluster has none. It needs a backup store, and data.backup.continuous must not be false".to_owned(),
+            )),
+        }
+    }
+}
+
+/// Starts the preview of a rewind.
+pub async fn preview_rewind(node: &ManagedNode, request: StartRewindPreview) -> Reply<Restoration> {
+    let (restorer, router) = (node.archive()?, Arc::clone(&node.router));
+    let creation = BatchOperationCreation::decode(&*request.operation);
+    let mut creation = creation.map_err(|error| RequestError::Invalid(error.to_string()))?;
+    creation.entity_filter = request.filter;
+    let (jobs, owner) = (
+        &node.restorations.jobs,
+        (router.own, request.requester.clone()),
+    );
+    let work = async move { rewinds::preview(&router, &restorer, creation).await };
+    let id = jobs.start_rewind_preview(owner, work)?;
     jobs.get(&id, request.requester.as_ref()).await
 }
 

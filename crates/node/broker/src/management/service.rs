@@ -281,6 +281,17 @@ impl Service for AdminService {
         instances::start(&self.node, request).await
     }
 
+    async fn check_rewinds(&self, _: admin::CheckRewinds) -> Reply<()> {
+        self.node.archive().map(drop)
+    }
+
+    async fn start_rewind_preview(
+        &self,
+        request: admin::StartRewindPreview,
+    ) -> Reply<admin::instances::Restoration> {
+        instances::preview_rewind(&self.node, request).await
+    }
+
     async fn get_instance_restoration(
         &self,
         request: admin::GetInstanceRestoration,

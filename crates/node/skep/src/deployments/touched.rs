@@ -1,8 +1,10 @@
 //! Finds the instances that a deployment has touched, and the commands that repair them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use http::Method;
+use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::{Value, json};
 use skep_protocol::Tenant;
@@ -131,12 +133,15 @@ impl Touched {
         version: &Value,
         deployment: &Value,
     ) -> Result<(), Failure> {
-        let (mut running, mut ended, mut has_older) = (BTreeSet::new(), BTreeSet::new(), false);
+        let (mut running, mut ended, mut older) =
+            (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
         // Times of the API have one format, so they compare as text.
         let time = field(deployment, "deploymentTime");
         let take = |page: Vec<Value>| {
             for instance in page {
-                has_older |= field(&instance, "startDate") < time;
+                if field(&instance, "startDate") < time {
+                    older.insert(text_of(&instance, INSTANCE));
+                }
                 match instance["endDate"].is_string() {
                     true => ended.insert(text_of(&instance, INSTANCE)),
                     false => running.insert(text_of(&instance, INSTANCE)),
@@ -150,11 +155,10 @@ impl Touched {
         let process = word(&format!("process:{}", text_of(version, "resourceId")));
         let selection = format!("{process} version:{}{}", version["version"], self.tenant);
         // Those that began before the deployment were migrated to it.
-        if let Some(time) = time.filter(|_| has_older) {
-            (self.commands).push(format!("skep instances rewind {selection} --to {time}"));
-        }
+        self.rewind_migrations(api, &older, time).await?;
         if !running.is_empty() {
-            if let Some(other) = version["replacementVersion"].as_i64() {
+            let tagged = version["tagReplacementVersion"].as_i64();
+            if let Some(other) = tagged.or(version["replacementVersion"].as_i64()) {
                 let command =
                     format!("skep instances migrate {selection} --to-version {other} --renew");
                 self.migrations.push(command);
@@ -174,8 +178,47 @@ impl Touched {
                 ));
             }
         }
+        if ended.iter().any(|key| !older.contains(key)) {
+            self.warnings.push(format!(
+                "Instances that have ended on {} stay as they are. To repeat their work, rewind them with --before-element, and then migrate them",
+                name(version)
+            ));
+        }
         self.add(version, ("RUNNING", "running on"), running);
         self.add(version, ("ENDED", "that ended on"), ended);
+        Ok(())
+    }
+
+    /// Adds the commands that return instances to just before their first migration since a time.
+    /// Those that were migrated within the same second share one.
+    async fn rewind_migrations(
+        &mut self,
+        api: &Api,
+        instances: &BTreeSet<String>,
+        since: Option<&str>,
+    ) -> Result<(), Failure> {
+        let mut first = BTreeMap::<String, Timestamp>::new();
+        for keys in Vec::from_iter(instances).chunks(KEYS) {
+            let filter = json!({"operationType": "MIGRATE", "result": "SUCCESS", INSTANCE: {"$in": keys}, "timestamp": {"$gte": since}});
+            let take = |page: Vec<Value>| {
+                for entry in page {
+                    if let Ok(time) = text_of(&entry, "timestamp").parse() {
+                        let known = first.entry(text_of(&entry, INSTANCE)).or_insert(time);
+                        *known = time.min(*known);
+                    }
+                }
+                true
+            };
+            api.each_page("/audit-logs/search", &filter, take).await?;
+        }
+        let mut first = Vec::from_iter(first.iter().map(|(key, time)| (*time, key.as_str())));
+        first.sort_unstable();
+        let seconds = first.chunk_by(|a, b| a.0.as_second() == b.0.as_second());
+        for group in seconds.flat_map(|it| it.chunks(KEYS)) {
+            let keys = Vec::from_iter(group.iter().map(|it| it.1)).join(" ");
+            let (to, tenant) = (group[0].0 - Duration::from_millis(1), &self.tenant);
+            (self.commands).push(format!("skep instances rewind {keys} --to {to}{tenant}"));
+        }
         Ok(())
     }
 

@@ -109,13 +109,8 @@ async fn post_to_each(
     .await
 }
 
-/// Selects the instances, asks, and calls `send` with the key of each.
-pub async fn apply(
-    target: &Target,
-    arguments: &ChangeArguments,
-    action: Action,
-    send: impl AsyncFn(&Api, &str) -> Result<Result<(), Refusal>, Failure>,
-) -> Result<(), Failure> {
+/// Connects for a command that changes instances, which must say which ones.
+pub async fn connect(target: &Target, arguments: &ChangeArguments) -> Result<Api, Failure> {
     if arguments.filter.is_empty() {
         let text =
             "say which instances: by their keys, or as for 'skep instances'. \"*\" means all";
@@ -125,6 +120,17 @@ pub async fn apply(
     for key in arguments.filter.keys().unwrap_or_default() {
         api.check_tenant(&[INSTANCES], key).await?;
     }
+    Ok(api)
+}
+
+/// Selects the instances, asks, and calls `send` with the key of each.
+pub async fn apply(
+    target: &Target,
+    arguments: &ChangeArguments,
+    action: Action,
+    send: impl AsyncFn(&Api, &str) -> Result<Result<(), Refusal>, Failure>,
+) -> Result<(), Failure> {
+    let api = connect(target, arguments).await?;
     let Selected { keys, skipped } = match arguments.filter.keys() {
         Some(keys) => Selected {
             keys: keys.to_vec(),

@@ -9,6 +9,7 @@ mod list;
 mod migrate;
 mod modify;
 mod outdated;
+mod rewind;
 mod selection;
 mod tree;
 mod wait_hints;
@@ -21,6 +22,7 @@ pub use self::arguments::ListArguments;
 use self::arguments::{ChangeArguments, ShowArguments};
 use self::migrate::MigrateArguments;
 use self::modify::ModifyArguments;
+use self::rewind::RewindArguments;
 use crate::addressing::Target;
 use crate::client::{self, StartArguments};
 use crate::failure::Failure;
@@ -72,6 +74,16 @@ Examples:
 Instances are selected as for 'skep instances cancel'. The source element is terminated with its job,
 task or incident, and without its output mappings. Variables of the process stay as they are.";
 
+const REWIND_HELP: &str = "\
+Examples:
+  skep instances rewind order --before-job price --worker price-v2 --dry-run
+  skep instances rewind order version:3 --before-element review --after 14:00
+  skep instances rewind 2251799813685249 --to 2026-12-18T13:03:00Z --reason 'wrong address'
+
+Instances are selected as for 'skep instances cancel', whether they run or have ended. Each returns
+to its own point, together with its root instance, and repeats the work after it. It needs the
+continuous backup. The brokers go on if the command is interrupted.";
+
 /// The verbs of `skep instances`.
 #[derive(Debug, Subcommand)]
 pub enum Verb {
@@ -95,6 +107,9 @@ pub enum Verb {
     /// Move the tokens of instances to other elements.
     #[command(after_help = MODIFY_HELP)]
     Modify(ModifyArguments),
+    /// Return instances to their state before a job, an element or a time.
+    #[command(after_help = REWIND_HELP)]
+    Rewind(RewindArguments),
     /// Delete the history of ended instances, which are selected as for 'skep instances cancel'.
     Delete(ChangeArguments),
 }
@@ -111,6 +126,7 @@ pub async fn run(target: &Target, noun: Noun<Verb, ListArguments>) -> Result<(),
         Some(Verb::Resume(it)) => return change::resume(target, &it).await,
         Some(Verb::Migrate(it)) => return migrate::migrate(target, &it).await,
         Some(Verb::Modify(it)) => return modify::modify(target, &it).await,
+        Some(Verb::Rewind(it)) => return rewind::rewind(target, &it).await,
         Some(Verb::Delete(it)) => return change::delete(target, &it).await,
     };
     let api = Api::of_tenant(target, &arguments.tenant).await?;

@@ -317,7 +317,13 @@ fn titled(element: &Value) -> String {
         Some("ACTIVE") => String::new(),
         _ => format!(": {}", text("state")),
     };
-    format!("{name} ({kind}, {}){state}", text("elementInstanceKey"))
+    let mark = field(element, "rewindState").map_or_else(String::new, |it| {
+        format!(", {} by a rewind", it.to_lowercase())
+    });
+    format!(
+        "{name} ({kind}, {}){state}{mark}",
+        text("elementInstanceKey")
+    )
 }
 
 #[cfg(test)]

@@ -148,6 +148,31 @@ fn a_migration_names_what_it_keeps_and_a_batch_renews_it() {
 }
 
 #[test]
+fn an_undo_prefers_the_version_with_the_same_tag() {
+    let mut place = Place::without_store(1);
+    let port = place.serve_rest();
+    let _broker = place.start();
+    for (job_type, tag) in [("pay", "v"), ("pya", "v"), ("other", "w")] {
+        let xml = ProcessBuilder::new("claim")
+            .start()
+            .service_task("settle", job_type)
+            .xml();
+        let tagged = format!(
+            r#"<bpmn:extensionElements><zeebe:versionTag value="{tag}"/></bpmn:extensionElements><bpmn:startEvent"#
+        );
+        let file = place.directory.path().join("claim.bpmn");
+        std::fs::write(file, xml.replacen("<bpmn:startEvent", &tagged, 1)).unwrap();
+        place.skep(&["deploy", "claim.bpmn"]);
+    }
+    let second = json!({"processDefinitionId": "claim", "processDefinitionVersion": 2});
+    post(port, "process-instances", &second);
+    await_jobs(port, "pya", 1);
+    let key = json_of(&place, "deployments")[1]["deploymentKey"].take();
+    let told = place.skep(&["deployments", "undo", key.as_str().unwrap(), "--yes"]);
+    assert!(told.contains("--to-version 1 --renew"), "{told}");
+}
+
+#[test]
 fn a_deployment_is_listed_and_undone_in_its_own_tenant() {
     let mut place = Place::new(1);
     secure(&mut place);

@@ -292,6 +292,7 @@ guides! {
     mcp: "mcp.md",
     monitoring: "monitoring.md",
     restore_instances: "restore-instances.md",
+    rewind: "rewind.md",
     scaling: "scaling.md",
     searching: "searching.md",
     secrets: "secrets.md",

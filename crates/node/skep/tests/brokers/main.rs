@@ -85,6 +85,7 @@ mod restore_preview;
 mod restored_cluster;
 mod retries;
 mod returned_instances;
+mod rewinds;
 mod rolling_upgrade;
 mod s3;
 mod scaling;

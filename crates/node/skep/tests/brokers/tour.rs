@@ -259,7 +259,8 @@ fn the_readmes_tour_works() {
     // After the restore, the work, the cancellation and its undo.
     assert_eq!(running_in(&told), ["1000", "0", "0", "100"], "{told}");
     assert!(
-        told.contains("Completed 1000 jobs of type shipping"),
+        told.contains("Completed 1000 jobs of type shipping")
+            && told.contains("Rewound 10 instances"),
         "{told}"
     );
 }

@@ -21,7 +21,7 @@ struct Rows {
 
 impl Site {
     /// The items that a search finds. An answer that admits a gap is an error.
-    fn items(&self, entity: &str, filter: &Value) -> Check<Vec<Value>> {
+    pub fn items(&self, entity: &str, filter: &Value) -> Check<Vec<Value>> {
         let query = json!({"filter": filter, "page": {"limit": 10_000}});
         let page = self.rest().post(&format!("/v2/{entity}/search"), &query)?;
         ensure!(

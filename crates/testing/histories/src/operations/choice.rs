@@ -6,6 +6,7 @@ use rand::seq::IndexedRandom;
 
 use super::copies::{Origin, Purpose, SecondCluster};
 use super::damage::Object;
+use super::rewinds::Accident;
 use super::standby::RoleChange;
 use super::volumes::Volume;
 use super::{Operation, Step};
@@ -50,6 +51,7 @@ pub enum Kind {
     Scaling,
     Ownership,
     History,
+    Rewinds,
 }
 
 impl World {
@@ -62,6 +64,7 @@ impl World {
             (Kind::Scaling, self.scaling_operations()),
             (Kind::Ownership, self.ownership_operations()),
             (Kind::History, self.history_operations(focus)),
+            (Kind::Rewinds, self.rewind_operations(focus)),
         ];
         let weighted = Vec::from_iter(kinds.into_iter().flat_map(|(kind, operations)| {
             let factor = if focus.contains(&kind) { 10 } else { 1 };
@@ -92,6 +95,7 @@ impl World {
             // An owner that is down or cut off is not a live owner.
             Operation::SecondCluster(_)
             | Operation::Twins(_)
+            | Operation::Rewind(_)
             | Operation::TestDuringMaintenance { .. }
             | Operation::ChangeRoles(RoleChange::PromoteBoth) => 0.0,
             Operation::ChangeRoles(_) => 0.6,
@@ -267,6 +271,13 @@ impl World {
         let is_drawn = self.stresses_ownership || focus.contains(&Kind::History);
         match is_drawn && self.platform.simulation().is_some() {
             true => vec![(25, Operation::History(self.choose_threat()))],
+            false => Vec::new(),
+        }
+    }
+
+    fn rewind_operations(&mut self, focus: &[Kind]) -> Vec<(u32, Operation)> {
+        match focus.contains(&Kind::Rewinds) && self.can_rewind() {
+            true => vec![(8, Operation::Rewind(pick(&mut self.random, &Accident::ALL)))],
             false => Vec::new(),
         }
     }

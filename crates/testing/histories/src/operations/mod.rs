@@ -7,6 +7,7 @@ pub mod damage;
 pub mod history;
 mod network;
 mod restores;
+pub mod rewinds;
 mod routine;
 pub mod scaling;
 pub mod standby;
@@ -50,6 +51,7 @@ pub enum Operation {
         deletes: bool,
     },
     History(history::Threat),
+    Rewind(rewinds::Accident),
     /// All volumes are lost and restored, possibly in another shape.
     Restore {
         selection: Selection,
@@ -134,6 +136,7 @@ impl World {
             Operation::RotateKey => self.rotate_key()?,
             Operation::CopyOffSite => self.copy_off_site()?,
             Operation::Damage { object, deletes } => self.damage(object, deletes)?,
+            Operation::Rewind(accident) => self.rewind(accident)?,
             Operation::History(threat) => self.threaten_history(threat)?,
             Operation::Restore {
                 selection,

@@ -15,16 +15,17 @@ use skep_protocol::{
 };
 use skep_state::EVALUATION_BYTES_MAX;
 
+use super::lineage::Lineage;
 use super::{decoded, duplicates};
 use crate::behaviours::{distribution, task_listeners};
 use crate::definitions::Definition;
 use crate::instances::element_type;
 use crate::limits::ITEMS_BYTES_MAX;
-use crate::past::{PastElement, PastInstance};
+use crate::past::{PastElement, PastInstance, PastRewind, called_tree};
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::{self, ElementState};
 use crate::tables::variables::Length;
-use crate::tables::{erasures, lists, processes, purge, returned};
+use crate::tables::{continuations, erasures, lists, processes, purge, returned};
 
 /// Why an instance does not come back.
 #[derive(Debug)]
@@ -44,7 +45,11 @@ fn refuse<T>(rejection_type: RejectionType, key: Key, reason: impl Display) -> C
 
 /// Checks an instance, and stores those of its definitions that were deleted. Returns the steps that
 /// it still had to evaluate.
-pub(super) fn check(p: &mut Processing, past: &PastInstance) -> Result<Checked<Vec<Command>>> {
+pub(super) fn check(
+    p: &mut Processing,
+    past: &PastInstance,
+    lineage: &Lineage,
+) -> Result<Checked<Vec<Command>>> {
     let key = past.key();
     let Some(steps) = steps(past).filter(|_| is_whole(past)) else {
         let reason = "its content is no process instance";
@@ -65,19 +70,12 @@ pub(super) fn check(p: &mut Processing, past: &PastInstance) -> Result<Checked<V
         let reason = "a purge has deleted it with all deployments. Restore the whole cluster instead ('skep restore cluster')";
         return Ok(refuse(RejectionType::InvalidState, key, reason));
     }
-    if element_instances::get(p.txn, key)?.is_some() {
-        return Ok(refuse(RejectionType::InvalidState, key, "it still runs"));
-    }
-    if !past.restores_erased && erasures::is_erased(p.txn, key)? {
-        let reason = "it was erased. If that was a mistake, add --restore-erased (restoreErased)";
-        return Ok(refuse(RejectionType::InvalidState, key, reason));
-    }
-    if let Some(returned) = returned::get(p.txn, key)?.filter(|_| !past.again) {
-        let reason = format!(
-            "it is back already, as process instance '{}'",
-            returned.process_instance_key
-        );
-        return Ok(refuse(RejectionType::AlreadyExists, key, reason));
+    let obstacle = match &past.rewind {
+        Some(rewind) => obstacle_to_rewind(p, past, rewind, lineage)?,
+        None => obstacle_to_restore(p, past, lineage)?,
+    };
+    if let Some((rejection_type, reason)) = obstacle {
+        return Ok(refuse(rejection_type, key, reason));
     }
     if past.elements[0].instance.state() == ElementState::Terminating {
         let reason = "it was being cancelled at that moment. Take an earlier one";
@@ -98,12 +96,102 @@ pub(super) fn check(p: &mut Processing, past: &PastInstance) -> Result<Checked<V
             return Ok(refuse(RejectionType::InvalidArgument, key, reason));
         }
         if element.key == key.0
-            && let Some(reason) = duplicates::of_instance(p, past, &definition.id)?
+            && let Some(reason) =
+                duplicates::of_instance(p, past, &definition.id, lineage.running().is_some())?
         {
             return Ok(refuse(RejectionType::InvalidState, key, reason));
         }
     }
     Ok(Ok(steps))
+}
+
+type Obstacle = Option<(RejectionType, String)>;
+
+fn invalid(reason: &str) -> Obstacle {
+    Some((RejectionType::InvalidState, reason.to_owned()))
+}
+
+fn obstacle_to_restore(p: &Processing, past: &PastInstance, lineage: &Lineage) -> Result<Obstacle> {
+    if lineage.running().is_some() {
+        return Ok(invalid("it still runs"));
+    }
+    if !past.restores_erased && erasures::is_erased(p.txn, past.key())? {
+        return Ok(invalid(
+            "it was erased. If that was a mistake, add --restore-erased (restoreErased)",
+        ));
+    }
+    let successor = returned::get(p.txn, past.key())?.map(|it| it.process_instance_key);
+    Ok(successor.filter(|key| *key > 0 && !past.again).map(|key| {
+        let reason = format!("it is back already, as process instance '{key}'");
+        (RejectionType::AlreadyExists, reason)
+    }))
+}
+
+/// ALREADY_EXISTS means that the instance needs no rewind.
+fn obstacle_to_rewind(
+    p: &mut Processing,
+    past: &PastInstance,
+    rewind: &PastRewind,
+    lineage: &Lineage,
+) -> Result<Obstacle> {
+    let (last, instructions) = (lineage.last(), &rewind.instructions);
+    let earlier = returned::get(p.txn, last)?.unwrap_or_default();
+    let is_of_this_operation =
+        rewind.batch_operation_key > 0 && earlier.batch_operation_key == rewind.batch_operation_key;
+    // An earlier cause is another one, and so is one that is asked for by a time after that rewind.
+    let is_repeated = earlier.points.iter().any(|it| {
+        it.point == instructions.point
+            && it.point_time <= rewind.time
+            && instructions.after <= it.time
+    });
+    if is_of_this_operation || (is_repeated && !instructions.again) {
+        let reason = "it was rewound for this cause before. To do that again, add --again";
+        return Ok(Some((RejectionType::AlreadyExists, reason.to_owned())));
+    }
+    if last != past.key() && !rewind.since.successors.contains(&last.0) {
+        return Ok(invalid(&format!(
+            "it continues as process instance '{last}', whose work is not known. Try again, or rewind that instance"
+        )));
+    }
+    if rewind.since.is_incomplete {
+        return Ok(invalid(
+            "it has done too much since it was selected. Suspend it, and try again",
+        ));
+    }
+    for key in past.process_instances().chain([last]) {
+        if erasures::is_erased(p.txn, key)? {
+            return Ok(invalid("it was erased, or an instance that it had called"));
+        }
+    }
+    let Some(root) = lineage.running() else {
+        return Ok(None);
+    };
+    for key in called_tree(p.txn, root)? {
+        if p.banned.contains(p.txn, key)? {
+            return Ok(invalid("it is banned. Cancel it, and rewind it then"));
+        }
+    }
+    if past.elements[0].instance.state() == ElementState::Created {
+        return Ok(invalid(
+            "it had not begun at that moment. Cancel it instead",
+        ));
+    }
+    Ok(match is_being_cancelled(p, root)? {
+        true => invalid("it is being cancelled. Try again when it has ended"),
+        false => None,
+    })
+}
+
+fn is_being_cancelled(p: &Processing, root: Key) -> Result<bool> {
+    let terminate = Intent::ProcessInstance(ProcessInstanceIntent::TerminateElement);
+    for position in continuations::positions(p.txn, usize::MAX)? {
+        let step = continuations::get(p.txn, position)?;
+        if step.is_some_and(|step| step.key == root && step.intent == terminate) {
+            return Ok(true);
+        }
+    }
+    let stored = element_instances::get(p.txn, root)?;
+    Ok(stored.is_some_and(|it| it.state() == ElementState::Terminating))
 }
 
 /// Keeps an instance within the command's tenant. Jobs, timers and the like get their tenant from the

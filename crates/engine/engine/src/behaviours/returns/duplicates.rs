@@ -1,7 +1,5 @@
 //! Whether the work of an instance that is to be restored is already running.
 
-use std::collections::BTreeSet;
-
 use skep_protocol::Key;
 
 use crate::past::{Claim, PastInstance};
@@ -13,6 +11,7 @@ pub(super) fn of_instance(
     p: &Processing,
     past: &PastInstance,
     process_id: &str,
+    is_running: bool,
 ) -> Result<Option<String>> {
     for called in past.process_instances().skip(1).filter(|_| !past.again) {
         if let Some(copy) = running_copy(p, called)? {
@@ -21,7 +20,10 @@ pub(super) fn of_instance(
             )));
         }
     }
-    of_claim(p, &past.claim(process_id))
+    match is_running {
+        true => Ok(None),
+        false => of_claim(p, &past.claim(process_id)),
+    }
 }
 
 /// Names the instance that holds the business id or the correlation key on this partition.
@@ -45,16 +47,11 @@ pub(crate) fn of_claim(p: &Processing, claim: &Claim) -> Result<Option<String>> 
     )))
 }
 
-/// The active instance that continues an ended one, after any number of restores.
-fn running_copy(p: &Processing, mut key: Key) -> Result<Option<Key>> {
-    // Former keys come from clients, so they could form a cycle.
-    let mut seen = BTreeSet::new();
-    while seen.insert(key)
-        && let Some(copy) = returned::get(p.txn, key)?
-    {
-        key = Key(copy.process_instance_key);
-        if element_instances::get(p.txn, key)?.is_some() {
-            return Ok(Some(key));
+/// The active root instance that continues an ended one, after any number of restores.
+fn running_copy(p: &Processing, key: Key) -> Result<Option<Key>> {
+    for copy in returned::lineage(p.txn, key)?.into_iter().skip(1) {
+        if let Some(found) = element_instances::get(p.txn, copy)? {
+            return Ok((found.parent_process_instance_key <= 0).then_some(copy));
         }
     }
     Ok(None)

@@ -21,18 +21,22 @@ use crate::tables::lists;
 pub(super) struct Keys(BTreeMap<i64, i64>);
 
 impl Keys {
-    /// Gives everything new keys.
+    /// Gives everything new keys, apart from what has one in `kept`.
     pub fn renew(
         p: &mut Processing,
         past: &mut PastInstance,
         steps: &mut [Command],
+        kept: &BTreeMap<i64, i64>,
     ) -> Result<Keys> {
         let mut keys = Keys::default();
         visit(past, steps, &mut |key| {
             keys.0.insert(*key, 0);
         });
-        for new in keys.0.values_mut() {
-            *new = p.next_key()?.0;
+        for (former, new) in &mut keys.0 {
+            *new = match kept.get(former) {
+                Some(present) => *present,
+                None => p.next_key()?.0,
+            };
         }
         visit(past, steps, &mut |key| *key = keys.0[key]);
         let terminate = Intent::ProcessInstanceBatch(ProcessInstanceBatchIntent::Terminate);

@@ -1,8 +1,9 @@
-//! Process instances that have ended come back as they were at a moment of the past.
+//! Process instances come back as they were at a moment of the past: ended ones by a restore or a
+//! rewind, running ones by a rewind ([`replace`]).
 //!
 //! **Invariants**
-//! - Everything gets a new key ([`keys`]), and an event as if it had just been created. So whoever
-//!   reads the records sees a new instance, and the ended one stays in the history.
+//! - Everything that has ended gets a new key ([`keys`]), and an event as if it had just been
+//!   created. So whoever reads the records sees something new, and the rest stays in the history.
 //! - An ended instance comes back once, unless somebody insists. It never runs beside an instance
 //!   with its unique business id or its start message's correlation key ([`duplicates`]).
 //! - Buffered messages that the ended instance consumed go to an inbox of the new one. The buffer
@@ -18,14 +19,16 @@
 mod check;
 pub(crate) mod duplicates;
 mod keys;
+mod lineage;
+mod replace;
+pub(crate) mod watches;
 
 use std::collections::BTreeMap;
 
 use skep_protocol::{
-    Command, CompensationSubscriptionIntent, ConditionalSubscriptionIntent, IncidentIntent,
-    JobIntent, Key, MessageStartProcessInstanceRequestIntent, ProcessEventIntent,
-    ProcessInstanceIntent, SignalSubscriptionIntent, TimerIntent, UserTaskIntent, VariableIntent,
-    routing, values,
+    Command, CompensationSubscriptionIntent, ConditionalSubscriptionIntent, Feature,
+    IncidentIntent, JobIntent, Key, MessageStartProcessInstanceRequestIntent, ProcessEventIntent,
+    ProcessInstanceIntent, SignalSubscriptionIntent, TimerIntent, UserTaskIntent, routing, values,
 };
 
 use skep_protocol::values::JobListenerEventType;
@@ -33,6 +36,8 @@ use skep_protocol::values::JobListenerEventType;
 use self::check::Refused;
 pub(crate) use self::check::require_creation;
 use self::keys::Keys;
+use self::lineage::{Lineage, note_original_keys};
+use self::replace::Present;
 use crate::behaviours::{
     agents, business_ids, channel, conditions, events, jobs as job_behaviour, messages, suspension,
     task_listeners,
@@ -40,9 +45,8 @@ use crate::behaviours::{
 use crate::instances::ElementInstance;
 use crate::past::{Keyed, PastElement, PastInstance};
 use crate::processing::{Processing, Result};
-use crate::tables::element_instances::{self, ElementState, Given};
+use crate::tables::element_instances::{ElementState, Given};
 use crate::tables::jobs::{self, JobState, StoredJob};
-use crate::tables::returned::{self, Returned};
 use crate::tables::{
     compensation_subscriptions, event_triggers, inboxes, incidents, lists, message_start_events,
     process_message_subscriptions, signal_subscriptions, taken_sequence_flows, timers, user_tasks,
@@ -56,25 +60,28 @@ pub(crate) fn bring_back(
     p: &mut Processing,
     mut past: PastInstance,
 ) -> Result<std::result::Result<ElementInstance, Refused>> {
-    let mut steps = match check::check(p, &past)? {
+    let lineage = Lineage::of(p, &past)?;
+    let mut steps = match check::check(p, &past, &lineage)? {
         Ok(steps) => steps,
         Err(refused) => return Ok(Err(refused)),
     };
-    let former: Vec<Key> = past.process_instances().collect();
     stand_alone(&mut past);
+    let mut present = match lineage.running() {
+        Some(root) => Present::remove(p, root, &mut past)?,
+        None => Present::default(),
+    };
+    let mut event = lineage.event(&past, &present);
     derive(&mut past);
-    Keys::renew(p, &mut past, &mut steps)?;
+    note_original_keys(p, &mut past, &present);
+    Keys::renew(p, &mut past, &mut steps, &present.kept_keys)?;
     fill_inbox(p, &mut past);
-    begin_trace(p, &mut past);
-    for (former, new) in former.into_iter().zip(past.process_instances()) {
-        let entry = Returned {
-            process_instance_key: new.0,
-            time: p.now(),
-        };
-        returned::set(p.txn, former, &entry)?;
+    if lineage.running().is_none() {
+        begin_trace(p, &mut past);
     }
+    lineage.store(p, &past)?;
+    event.called = lineage.called(&past);
     for element in &past.elements {
-        element_instances::create(p.txn, Key(element.key), &element.instance);
+        present.store(p, element);
     }
     let messages = std::mem::take(&mut past.messages);
     let top = past.key();
@@ -85,11 +92,13 @@ pub(crate) fn bring_back(
         let instance = p.existing_instance(Key(element.key))?;
         subscriptions.append(&mut element.messages);
         let transition = element.task_transition.clone();
-        tell(p, &instance);
+        if !present.tell(p, &instance)? {
+            tell(p, &instance);
+        }
         for agent in std::mem::take(&mut element.agents) {
             agents::restore(p, &instance, agent)?;
         }
-        keep(p, &instance, element)?;
+        keep(p, &instance, element, &mut present)?;
         if let Some(transition) = transition {
             task_listeners::bring_back(p, &instance, transition)?;
         }
@@ -106,6 +115,9 @@ pub(crate) fn bring_back(
             p.event(key, ProcessInstanceIntent::Suspended, instance.value());
         }
     }
+    present.finish(p)?;
+    event.deleted_variables = present.deleted_variables;
+    lineage::tell(p, top, event);
     steps.into_iter().for_each(|step| p.follow_up(step));
     p.existing_instance(top).map(Ok)
 }
@@ -114,8 +126,11 @@ pub(crate) fn bring_back(
 /// look for one.
 fn fill_inbox(p: &mut Processing, past: &mut PastInstance) {
     let owner = past.key();
-    for message in &past.inbox {
-        inboxes::add(p.txn, owner, message);
+    let is_ranked = p.supports(Feature::Rewinds);
+    // Backwards, so that a message that is listed twice has its first rank.
+    for (index, message) in past.inbox.iter().enumerate().rev() {
+        let rank = if is_ranked { index as u64 + 1 } else { 0 };
+        inboxes::add(p.txn, owner, message, rank);
     }
     for element in &mut past.elements {
         let given = Given {
@@ -164,6 +179,8 @@ fn derive(past: &mut PastInstance) {
         *children.entry(element.instance.flow_scope_key).or_default() += 1;
     }
     for element in &mut past.elements {
+        // The suspension that an operator sees and means is the present one.
+        element.is_suspended &= past.rewind.is_none();
         if element.task_transition.is_some() {
             // They are of a listener, and so is what went wrong.
             element.job = None;
@@ -202,7 +219,12 @@ fn tell(p: &mut Processing, instance: &ElementInstance) {
 }
 
 /// Stores what belongs to an element instance, apart from its subscriptions for messages.
-fn keep(p: &mut Processing, instance: &ElementInstance, element: PastElement) -> Result<()> {
+fn keep(
+    p: &mut Processing,
+    instance: &ElementInstance,
+    element: PastElement,
+    present: &mut Present,
+) -> Result<()> {
     for list in element.lists {
         lists::put_part(p.txn, instance.key, list);
     }
@@ -211,9 +233,10 @@ fn keep(p: &mut Processing, instance: &ElementInstance, element: PastElement) ->
     }
     for one in element.variables {
         variables::create(p.txn, instance.key, &one.name, &one.variable);
-        tell_variable(p, instance, one.name)?;
+        tell_variable(p, instance, one.name, present)?;
     }
-    if let Some(stored) = element.job {
+    if let Some(mut stored) = element.job {
+        job_behaviour::add_original_key(instance, &mut stored.job);
         keep_job(p, instance.job_key, stored);
     }
     if let Some(task) = element.user_task {
@@ -264,19 +287,30 @@ fn keep(p: &mut Processing, instance: &ElementInstance, element: PastElement) ->
     occupy(p, instance, &element.started_for)
 }
 
-/// Writes VARIABLE CREATED. A long list is stored in parts, and told as a whole.
-fn tell_variable(p: &mut Processing, instance: &ElementInstance, name: String) -> Result<()> {
+/// Writes the event of a variable. A long list is stored in parts, and told as a whole.
+fn tell_variable(
+    p: &mut Processing,
+    instance: &ElementInstance,
+    name: String,
+    present: &mut Present,
+) -> Result<()> {
     let variable = variables::get(p.txn, instance.key, &name)?.unwrap_or_default();
-    let value = values::Variable {
-        name,
-        value: variable.value,
-        scope_key: instance.key.0,
-        process_instance_key: instance.process_instance_key.0,
-        process_definition_key: instance.process.key.0,
-        bpmn_process_id: (&instance.process.id).into(),
-    };
-    p.event(Key(variable.key), VariableIntent::Created, value);
+    if let Some(intent) = present.variable_intent(instance.key, &name, &variable.value) {
+        let value = variable_value(instance, name, variable.value);
+        p.event(Key(variable.key), intent, value);
+    }
     Ok(())
+}
+
+fn variable_value(scope: &ElementInstance, name: String, value: String) -> values::Variable {
+    values::Variable {
+        name,
+        value,
+        scope_key: scope.key.0,
+        process_instance_key: scope.process_instance_key.0,
+        process_definition_key: scope.process.key.0,
+        bpmn_process_id: (&scope.process.id).into(),
+    }
 }
 
 /// A job that a worker had is available again: the worker has lost it.

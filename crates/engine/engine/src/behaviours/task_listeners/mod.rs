@@ -448,6 +448,14 @@ pub(crate) fn cancel(p: &mut Processing, instance: &ElementInstance) -> Result<b
     Ok(false)
 }
 
+/// Cancels the user task of an element that a rewind abandons.
+pub(crate) fn cancel_without_listeners(
+    p: &mut Processing,
+    instance: &ElementInstance,
+) -> Result<()> {
+    ending(p, instance)?.map_or(Ok(()), |task| cancel_now(p, task))
+}
+
 /// The task of an element that ends, without the change that was pending.
 fn ending(p: &mut Processing, instance: &ElementInstance) -> Result<Option<UserTask>> {
     let key = instance.user_task_key;

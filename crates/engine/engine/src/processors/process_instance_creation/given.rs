@@ -52,8 +52,7 @@ pub(super) fn check(
         tags,
         business_id: value.business_id.clone(),
         terminate_after,
-        inbox: 0,
-        trace: None,
+        ..Given::default()
     })
 }
 

@@ -40,6 +40,7 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         batch_operation_type: BatchOperationType::ResolveIncident.into(),
     };
     let execution = BatchOperationExecution {
+        past: Vec::new(),
         batch_operation_key: 8,
         item_keys: vec![3],
         process_instance_key: 2,

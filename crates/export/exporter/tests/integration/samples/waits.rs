@@ -58,6 +58,24 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         key: 0,
         fields: text(r#"{"action":"TAKE_BACKUP","actorId":"ann"}"#),
     };
+    let rewind = ProcessInstanceRewind {
+        process_instance_key: 9,
+        key_at_point: 3,
+        former_key: 3,
+        batch_operation_key: 8,
+        point_time: 1_795_527_400_000,
+        reason: text("wrong prices"),
+        abandoned: PathKeys {
+            elements: vec![6],
+            ..PathKeys::default()
+        },
+        replaced: PathKeys {
+            elements: vec![4],
+            ..PathKeys::default()
+        },
+        deleted_variables: vec![5],
+        ..ProcessInstanceRewind::default()
+    };
     let pause = JobPause {
         job_type: text("payment"),
         is_global: true,
@@ -71,5 +89,6 @@ pub fn all() -> Vec<(Intent, RecordValue)> {
         (FactsIntent::Merged.into(), facts.into()),
         (AuditEntryIntent::Created.into(), entry.into()),
         (JobPauseIntent::Paused.into(), pause.into()),
+        (ProcessInstanceRewindIntent::Rewound.into(), rewind.into()),
     ]
 }

@@ -134,6 +134,7 @@ impl Replaying {
                     Deletion::ProcessInstance(key) | Deletion::DecisionEvaluation(key) => {
                         remember(&mut self.deleted, key)?
                     }
+                    Deletion::Variable(_) => {}
                     Deletion::Before(_) => self.progress.at = self.progress.until,
                 }
             }

@@ -26,9 +26,10 @@ public final class Worker {
   /** An exception fails the job, which is then retried. */
   private static void payOut(JobClient client, ActivatedJob job) {
     System.out.println("Paid " + job.getVariable("amount") + " for " + job.getVariable("purpose"));
-    // A job can be delivered twice, and after a restore it has another key. So give the bank
-    // what identifies the claim, and it pays only once: the instance, or your own claim number.
-    String receipt = "R-" + job.getProcessInstanceKey();
+    // A job can be delivered twice, and a restore or a rewind can change its keys. So give the bank
+    // what identifies the claim, and it pays only once: the instance's first key, or your own number.
+    String key = String.valueOf(job.getProcessInstanceKey());
+    String receipt = "R-" + job.getCustomHeaders().getOrDefault("io.skep:originalInstanceKey", key);
     client.newCompleteCommand(job).variables(Map.of("receipt", receipt)).send().join();
   }
 }

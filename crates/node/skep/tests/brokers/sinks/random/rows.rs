@@ -24,7 +24,16 @@ const TABLES: [(&str, &str); 10] = [
 ];
 
 /// Fields of the API that the index does not store for these rows.
-const WITHOUT_COLUMN: [&str; 4] = ["backoffEndTime", "isTruncated", "metadata", "isSuspended"];
+const WITHOUT_COLUMN: [&str; 8] = [
+    "formerProcessInstanceKey",
+    "successorProcessInstanceKey",
+    "rewindDate",
+    "rewindState",
+    "backoffEndTime",
+    "isTruncated",
+    "metadata",
+    "isSuspended",
+];
 
 /// Returns the number of rows, or the first difference in each table.
 pub fn compare(postgres: &Postgres, place: &Place) -> Result<usize, String> {
