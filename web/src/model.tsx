@@ -41,3 +41,4 @@ export const views: Record<string, View> = {
 
 export { deployStarter } from "./views/deploy/starter.ts";
 export { FilterDiagram } from "./views/instances/diagram.tsx";
+export { RewindDialog } from "./views/rewind/index.tsx";

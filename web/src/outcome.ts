@@ -21,7 +21,7 @@ export interface Job {
 
 /** How something is now. */
 export type Result =
-  "went on" | "failed again" | "waits" | "working" | "refused" | "not known" | "done";
+  "went on" | "failed again" | "waits" | "working" | "refused" | "skipped" | "not known" | "done";
 
 export interface ItemResult {
   result: Result;

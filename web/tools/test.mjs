@@ -1,7 +1,8 @@
 // Runs the tests: those without a browser, or with the argument `browser` those that drive one
 // against the broker at SKEP_CONSOLE. Those of `access` need a broker with authorizations and
 // tenants; those of `standby` need a standby, which they promote at SKEP_MANAGEMENT; those of
-// `starter` need an empty broker. Further arguments choose files by a part of their names.
+// `starter` need an empty broker, and those of `rewind` a continuous backup that has begun. Further
+// arguments choose files by a part of their names.
 
 import { spawnSync } from "node:child_process";
 import { mkdir, readdir } from "node:fs/promises";
@@ -10,7 +11,7 @@ import { build } from "esbuild";
 import { web } from "./options.mjs";
 
 const [first, ...rest] = process.argv.slice(2);
-const isBrowser = ["browser", "access", "standby", "starter"].includes(first);
+const isBrowser = ["browser", "access", "standby", "starter", "rewind"].includes(first);
 const parts = isBrowser || !first ? rest : [first, ...rest];
 const folder = join(web, "test", isBrowser ? first : "");
 const isChosen = (name) => parts.length === 0 || parts.some((part) => name.includes(part));

@@ -95,11 +95,12 @@ const batches = {
   cancel: ["CANCEL_PROCESS_INSTANCE", "CANCEL"],
   migrate: ["MIGRATE_PROCESS_INSTANCE", "UPDATE"],
   move: ["MODIFY_PROCESS_INSTANCE", "MODIFY"],
+  rewind: ["MODIFY_PROCESS_INSTANCE", "MODIFY"],
   suspend: ["SUSPEND_PROCESS_INSTANCE", "SUSPEND"],
   resume: ["SUSPEND_PROCESS_INSTANCE", "SUSPEND"],
 } as const;
 
-export function mayBatch(repair: Repair | "set", process?: string): boolean {
+export function mayBatch(repair: Repair | "set" | "rewind", process?: string): boolean {
   if (repair === "set") return mayOnInstances("UPDATE", process);
   const [kind, action] = batches[repair];
   return (

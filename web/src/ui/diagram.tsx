@@ -117,7 +117,13 @@ function useFullScreen(frame: { current: HTMLElement | null }) {
   useEffect(() => {
     const listening = new AbortController();
     const options = { signal: listening.signal };
-    addEventListener("keydown", (event) => event.key === "Escape" && setFull(false), options);
+    const press = (event: KeyboardEvent) => {
+      if (event.key !== "Escape" || !frame.current?.hasAttribute("data-full")) return;
+      // A dialog around the diagram stays open.
+      event.preventDefault();
+      setFull(false);
+    };
+    addEventListener("keydown", press, options);
     // The keyboard focus must not disappear behind the diagram.
     const leave = (event: FocusEvent) => {
       const target = event.target as Node;

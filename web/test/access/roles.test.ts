@@ -110,7 +110,7 @@ const changes = (page: Page) =>
     .getByRole("button")
     .filter({
       hasText:
-        /^(Retry|Cancel|Migrate|Move|Suspend|Edit|Add|Create|Delete|Remove|Revoke|Start an|Take|Claim|Complete task|Evaluate|Actions|Set|Send)\b/,
+        /^(Retry|Cancel|Migrate|Move|Rewind|Suspend|Edit|Add|Create|Delete|Remove|Revoke|Start an|Take|Claim|Complete task|Evaluate|Actions|Set|Send)\b/,
     })
     .allInnerTexts();
 

@@ -47,7 +47,7 @@ test("suspended instances are counted and get fitting actions", async () => {
     await page.getByRole("checkbox", { name: `${id} ${keys[1]}` }).check();
     await page.getByRole("button", { name: "Resume…" }).waitFor();
     const menu = page.getByRole("group", { name: "Actions", includeHidden: true });
-    assert.equal(await menu.textContent(), "Cancel instances…");
+    assert.equal(await menu.textContent(), "Rewind…Cancel instances…");
     await action(page, "Cancel instances…");
     await page.getByRole("button", { name: "Cancel 1 instance" }).click();
     await page.getByRole("row", { name: "1 cancelled" }).waitFor();

@@ -15,9 +15,8 @@ export async function countsOf(
 ): Promise<Counts[]> {
   const path = `/process-instances/${instance}/statistics/element-instances`;
   const { items } = await call<{ items: Counts[] }>("GET", path, { signal });
-  return hasBodies
-    ? subtractBodies(items, { filter: { processInstanceKey: instance } }, signal)
-    : items;
+  const filter = { processInstanceKey: instance, rewindState: { $exists: false } };
+  return hasBodies ? subtractBodies(items, { filter }, signal) : items;
 }
 
 /** The elements of a process definition that hold tokens. */

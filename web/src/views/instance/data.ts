@@ -17,7 +17,14 @@ export interface Instance {
   hasIncident: boolean;
   businessId: string | null;
   tags: string[];
+  /** The ended instance that this one continues, and the one that continues this one. */
+  formerProcessInstanceKey?: string | null;
+  successorProcessInstanceKey?: string | null;
+  rewindDate?: string | null;
 }
+
+/** It began after the point of a rewind, or was active then and continues under a new key. */
+export type RewindState = "ABANDONED" | "REPLACED";
 
 export interface Element {
   elementInstanceKey: string;
@@ -28,6 +35,7 @@ export interface Element {
   startDate: string;
   endDate: string | null;
   hasIncident: boolean;
+  rewindState?: RewindState | null;
 }
 
 export interface Wait {
@@ -71,6 +79,7 @@ export interface Job {
   endTime: string | null;
   elementId: string | null;
   elementInstanceKey: string;
+  rewindState?: RewindState | null;
 }
 
 export interface Incident {
@@ -152,7 +161,7 @@ export function xmlOf(definition: string): Promise<string> {
   return xml;
 }
 
-/** The sequence flows that an instance has taken. */
+/** The sequence flows that an instance has taken, without those that a rewind has taken back. */
 export async function takenBy(instance: string, signal: AbortSignal): Promise<string[]> {
   const path = `/process-instances/${instance}/sequence-flows`;
   const { items } = await call<{ items: { elementId: string }[] }>("GET", path, { signal });

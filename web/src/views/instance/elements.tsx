@@ -13,6 +13,7 @@ import { duration, exact, Time } from "../../ui/time.tsx";
 import { WaitActions } from "../play/waits.tsx";
 import { byElement, type Instance, type Wait } from "./data.ts";
 import { awaited, firstLine, nameOf, type Part, shapeOf, typeInWords } from "./phrases.ts";
+import { Rewound } from "./rewound.tsx";
 import { useNow } from "./took.tsx";
 import {
   api,
@@ -172,7 +173,7 @@ function Rows({ scope, ...shared }: { scope: Scope } & Shared) {
 
 /** How a row is: its shape and the word for it. */
 function kindOf(row: Row, instance: Instance): [Kind, string] {
-  if (row.state === "COMPLETED") return ["done", "completed"];
+  if (row.state === "COMPLETED") return [row.rewindState ? "ended" : "done", "completed"];
   if (row.state === "TERMINATED") return ["ended", "cancelled"];
   if (row.hasIncident || row.incidents.length > 0) return ["stuck", "has an incident"];
   if (instance.state === "SUSPENDED") return ["waiting", "suspended"];
@@ -215,7 +216,8 @@ function Item({ row, ...shared }: { row: Row } & Shared) {
             <Shape kind={kind} />
           </span>
           <span class="hidden">{word}: </span>
-          <span class="name">{name}</span>
+          <span class="name">{row.rewindState ? <s>{name}</s> : name}</span>
+          <Rewound state={row.rewindState} />
           {row.counter && <small>item {row.counter}</small>}
           {row.type === "MULTI_INSTANCE_BODY" && <small>multi-instance</small>}
         </button>

@@ -1,7 +1,7 @@
 // One instance: where it is, what it waits for, what has gone wrong, and how to fix it.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { may, mayOnInstances } from "../../access/rights.ts";
+import { may, mayBatch, mayOnInstances } from "../../access/rights.ts";
 import { call } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
 import type { ModelElement } from "../../diagram.ts";
@@ -14,6 +14,7 @@ import { useTenantOf } from "../../ui/tenant.tsx";
 import { Time } from "../../ui/time.tsx";
 import { DeleteInstance } from "../deletion.tsx";
 import { ElementProperties } from "../play/properties.tsx";
+import { RewindDialog } from "../rewind/index.tsx";
 import { SkippedWorkers } from "../skipped-workers.tsx";
 import { countsOf } from "./counts.ts";
 import { type Instance as Data, incidentsOf, takenBy, xmlOf } from "./data.ts";
@@ -33,7 +34,16 @@ const Instance: View = ({ place }) => {
   return <Page key={key} instance={key} place={place} />;
 };
 
-type Open = "move" | "migrate" | "suspend" | "resume" | "cancel" | "restore" | "delete" | undefined;
+type Open =
+  | "move"
+  | "migrate"
+  | "suspend"
+  | "resume"
+  | "cancel"
+  | "rewind"
+  | "restore"
+  | "delete"
+  | undefined;
 
 function Page({ instance: key, place }: { instance: string; place: Place }) {
   const loaded = useLoaded(
@@ -74,7 +84,7 @@ function Shown({ instance, place }: { instance: Data; place: Place }) {
       const passed = counts.filter((one) => one.completed > 0).map((one) => one.elementId);
       return { counts, taken: [...taken, ...passed], incidents };
     },
-    [key, hasBodies],
+    [key, hasBodies, instance.rewindDate, instance.successorProcessInstanceKey],
   );
   const counts = overview.data?.counts;
   const joins = useJoins(instance, model);
@@ -153,6 +163,7 @@ function Shown({ instance, place }: { instance: Data; place: Place }) {
       {open === "cancel" && <Cancel instance={instance} close={close} />}
       {open === "delete" && <DeleteInstance instance={key} close={close} />}
       {open === "restore" && <Restore instance={key} model={model} close={close} />}
+      {open === "rewind" && <RewindDialog filter={{ processInstanceKey: key }} close={close} />}
       {open === "suspend" && <Suspend instance={instance} close={close} />}
       {open === "resume" && <Resume instance={instance} close={close} />}
       {open === "migrate" && <Migrate instance={instance} counts={counts ?? []} close={close} />}
@@ -198,6 +209,7 @@ function Head({ instance, open }: { instance: Data; open: (what: Open) => void }
     ["resume", "Resume", "SUSPEND", isSuspended],
     ["move", "Move token", "MODIFY", isActive],
     ["migrate", "Migrate", "UPDATE", isActive],
+    ["rewind", "Rewind…", "MODIFY", mayBatch("rewind", id)],
     ["suspend", "Suspend", "SUSPEND", isActive],
     ["cancel", "Cancel instance", "CANCEL", isRunning],
     ["restore", "Restore", "CREATE", instance.state === "TERMINATED" && mayRestore],
@@ -229,6 +241,8 @@ function Head({ instance, open }: { instance: Data; open: (what: Open) => void }
 }
 
 function About({ instance }: { instance: Data }) {
+  const link = (text: string, key: string | null | undefined) =>
+    key && <a href={address(["instances", key])}>{`${text} ${key}`}</a>;
   return (
     <p class="about">
       <span>
@@ -243,6 +257,13 @@ function About({ instance }: { instance: Data }) {
         {instance.endDate || instance.state === "SUSPENDED" ? "Duration " : "Running for "}
         <Took from={instance.startDate} to={instance.endDate} />
       </span>
+      {instance.rewindDate && (
+        <span>
+          Rewound <Time at={instance.rewindDate} />
+        </span>
+      )}
+      {link("Continues instance", instance.formerProcessInstanceKey)}
+      {link("Continued as instance", instance.successorProcessInstanceKey)}
       {instance.tags.length > 0 && <span>Tags: {instance.tags.join(", ")}</span>}
     </p>
   );

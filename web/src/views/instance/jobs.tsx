@@ -11,6 +11,7 @@ import { Time } from "../../ui/time.tsx";
 import type { Job } from "./data.ts";
 import type { Scoped } from "./details.tsx";
 import { USER_TASK_JOB } from "./phrases.ts";
+import { Rewound } from "./rewound.tsx";
 import { Took } from "./took.tsx";
 
 const PAGE = 50;
@@ -103,6 +104,7 @@ function Line({ job, nameOf }: { job: Job; nameOf: Scoped["nameOf"] }) {
       </td>
       <td data-label="State">
         <State kind={kind}>{word}</State>
+        <Rewound state={job.rewindState} />
         {job.worker && <small class="muted">Worker: {job.worker}</small>}
       </td>
       <td class="number" data-label="Duration">

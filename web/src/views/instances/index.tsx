@@ -5,12 +5,13 @@ import { mayBatch, mayOnInstances } from "../../access/rights.ts";
 import type { Search } from "../../api/client.ts";
 import { search } from "../../api/client.ts";
 import type { View } from "../../app.tsx";
+import { useLoaded } from "../../live.ts";
 import { refine } from "../../router.ts";
 import { wordFilters } from "../../ui/filter.tsx";
 import { HiddenVariables } from "../../ui/hidden-variables.tsx";
 import type { Sorting } from "../../ui/list.tsx";
 import { Listing } from "../../ui/listing.tsx";
-import { number, Title } from "../../ui/parts.tsx";
+import { Failure, number, Title } from "../../ui/parts.tsx";
 import { instanceFilter, instanceWords, type Word, wordsOf } from "../../words.ts";
 import { useDefinitions } from "../definitions.ts";
 import { type Action, Actions } from "../repair/actions.tsx";
@@ -104,7 +105,8 @@ const Instances: View = ({ place }) => {
       </Listing>
       {/* Not beside their buttons, which disappear when the list becomes empty. */}
       {dialog?.action === "set" && <SetVariable filter={dialog.filter} close={close} />}
-      {dialog && dialog.action !== "set" && (
+      {dialog?.action === "rewind" && <LazyRewind filter={dialog.filter} close={close} />}
+      {dialog && dialog.action !== "set" && dialog.action !== "rewind" && (
         <RepairDialog repair={dialog.action} filter={dialog.filter} close={close} />
       )}
     </>
@@ -112,6 +114,11 @@ const Instances: View = ({ place }) => {
 };
 
 const none: ReadonlySet<string> = new Set();
+
+function LazyRewind(props: { filter: Record<string, unknown>; close: () => void }) {
+  const { data, error } = useLoaded(() => import("../../model.tsx"), [], { live: false });
+  return data ? <data.RewindDialog {...props} /> : <Failure error={error} />;
+}
 
 function sortingOf(query: URLSearchParams): Sorting {
   const given = query.get("sort") ?? "-startDate";

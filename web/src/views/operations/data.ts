@@ -1,7 +1,7 @@
 // Batch operations, and what came of what they have changed.
 
 import { ANY_TENANT } from "../../access/tenant.ts";
-import { search } from "../../api/client.ts";
+import { count, search } from "../../api/client.ts";
 import type { Mapping } from "../../migration.ts";
 import {
   type Group,
@@ -12,6 +12,7 @@ import {
   type Retried,
   resultOf,
 } from "../../outcome.ts";
+import type { Plan } from "../rewind/data.ts";
 import type { Change } from "../timers/change.ts";
 
 export interface Operation {
@@ -32,6 +33,7 @@ export interface Operation {
     targetProcessDefinitionKey?: string;
     moveInstructions?: Mapping[];
     timerUpdate?: Change;
+    rewind?: Plan;
   } | null;
   errors: { partitionId: number; type: string; message: string }[];
 }
@@ -54,6 +56,7 @@ const names: Record<string, [string, string]> = {
   CANCEL_PROCESS_INSTANCE: ["Cancel", "cancelled"],
   MIGRATE_PROCESS_INSTANCE: ["Migrate", "migrated"],
   MODIFY_PROCESS_INSTANCE: ["Move tokens", "moved"],
+  REWIND: ["Rewind", "rewound"],
   FIRE_TIMER: ["Fire timers", "fired"],
   RESCHEDULE_TIMER: ["Reschedule timers", "rescheduled"],
   SUSPEND_PROCESS_INSTANCE: ["Suspend", "suspended"],
@@ -64,8 +67,9 @@ const names: Record<string, [string, string]> = {
 
 const inWords = (type: string) => type.charAt(0) + type.slice(1).toLowerCase().replaceAll("_", " ");
 
-/** The API reports timer batches as modifications, since Camunda's clients reject other types. */
+/** The API reports rewinds and timer batches as modifications: Camunda's clients reject other types. */
 function kindOf({ batchOperationType, plan }: Operation): string {
+  if (plan?.rewind) return "REWIND";
   if (!plan?.timerUpdate) return batchOperationType;
   return "trigger" in plan.timerUpdate ? "FIRE_TIMER" : "RESCHEDULE_TIMER";
 }
@@ -91,6 +95,8 @@ export interface Outcome {
   groups: Group[];
   /** Items that were looked at. */
   seen: number;
+  /** Items that a rewind has left as they are. The operation counts them as completed. */
+  skipped?: number;
 }
 
 /** Items of one look; a condition takes so many keys. */
@@ -106,7 +112,7 @@ export async function outcomeOf(operation: Operation, signal: AbortSignal): Prom
   const results: ItemResult[] = [];
   const { batchOperationKey } = operation;
   const hasAll = isRetry(operation.batchOperationType);
-  const refused = { state: { $in: ["FAILED", "SKIPPED", "CANCELED"] } };
+  const refused = { state: { $in: ["FAILED", "CANCELED"] } };
   const filter = { batchOperationKey, ...(hasAll ? {} : refused) };
   let after: string | undefined;
   while (results.length < SEEN_MAX) {
@@ -117,7 +123,9 @@ export async function outcomeOf(operation: Operation, signal: AbortSignal): Prom
     after = found.page.endCursor ?? undefined;
     if (!after || results.length >= found.page.totalItems) break;
   }
-  return { groups: grouped(results), seen: results.length };
+  const skipped =
+    operation.plan?.rewind && (await count(ITEMS, { batchOperationKey, state: "SKIPPED" }, signal));
+  return { groups: grouped(results), seen: results.length, skipped: skipped?.count ?? 0 };
 }
 
 async function resultsOf(items: Item[], signal: AbortSignal) {
@@ -139,9 +147,11 @@ export function withCounts(operation: Operation, outcome: Outcome): Outcome {
   // Beyond `SEEN_MAX`, failures are counted without their reasons.
   const unread = Math.max(0, operation.operationsFailedCount - outcome.seen);
   const left = Math.max(0, total - done - outcome.seen - unread);
+  const { skipped = 0 } = outcome;
   const counts: Group[] = [
     { result: "refused", about: "", count: unread },
-    { result: "done", about: "", count: done },
+    { result: "done", about: "", count: done - skipped },
+    { result: "skipped", about: "", count: skipped },
     { result: "not known", about: "", count: left },
   ];
   return { groups: [...outcome.groups, ...counts.filter(({ count }) => count > 0)], seen: total };

@@ -1,8 +1,9 @@
 // One batch operation. It stays open until it is known what came of each item.
 
+import { Fragment } from "preact";
 import { useState } from "preact/hooks";
 import { may } from "../../access/rights.ts";
-import { call, Problem, search } from "../../api/client.ts";
+import { call, count, Problem, search } from "../../api/client.ts";
 import { useLoaded } from "../../live.ts";
 import type { Group, Result } from "../../outcome.ts";
 import { address } from "../../router.ts";
@@ -10,8 +11,9 @@ import { List } from "../../ui/list.tsx";
 import { counted, Empty, Failure, number, Title } from "../../ui/parts.tsx";
 import { type Kind, State } from "../../ui/state.tsx";
 import { useTenantOf } from "../../ui/tenant.tsx";
-import { Ago, Time } from "../../ui/time.tsx";
+import { Ago, exact, Time } from "../../ui/time.tsx";
 import type { Definition } from "../definitions.ts";
+import type { Plan } from "../rewind/data.ts";
 import { describeChange } from "../timers/change.ts";
 import {
   doneOf,
@@ -65,7 +67,8 @@ export function OneOperation({ of }: { of: string }) {
         <>
           <Outcome operation={operation} />
           <Facts operation={operation} />
-          <Items operation={operation} />
+          <Items operation={operation} state="FAILED" count={operation.operationsFailedCount} />
+          {operation.plan?.rewind && <SkippedItems operation={operation} />}
         </>
       )}
     </>
@@ -108,6 +111,7 @@ function Actions({ operation, reload }: { operation: Operation; reload: () => vo
 const results: Record<Result, { kind: Kind; say: (operation: Operation) => string }> = {
   "failed again": { kind: "stuck", say: () => "failed again" },
   refused: { kind: "stuck", say: (operation) => `not ${doneOf(operation)}` },
+  skipped: { kind: "ended", say: () => "skipped" },
   waits: { kind: "waiting", say: () => "waiting for a worker" },
   working: { kind: "running", say: () => "activated by a worker" },
   "went on": { kind: "done", say: () => "continued" },
@@ -222,8 +226,9 @@ function Facts({ operation }: { operation: Operation }) {
             <dd>{describeChange(operation.plan.timerUpdate)}</dd>
           </>
         ) : (
-          operation.plan && <Target {...operation.plan} />
+          operation.plan && !operation.plan.rewind && <Target {...operation.plan} />
         )}
+        {operation.plan?.rewind && <Rewind {...operation.plan.rewind} />}
         <dt>Processed</dt>
         <dd>
           <Progress operation={operation} /> · <a href={all}>Show all instances</a>
@@ -283,18 +288,47 @@ function Target({
   );
 }
 
-/** The items that could not be changed, with their reasons. */
-function Items({ operation }: { operation: Operation }) {
-  const failed = operation.operationsFailedCount;
-  if (failed === 0) return null;
-  const filter = { batchOperationKey: operation.batchOperationKey, state: "FAILED" };
+function Rewind(plan: Plan) {
+  const facts = {
+    "Before job": plan.beforeJob,
+    Worker: plan.worker,
+    "Before element": plan.beforeElement,
+    "Back to": plan.to && exact(plan.to),
+    "Counting from": plan.after && exact(plan.after),
+    Messages: plan.withoutMessages ? "dropped" : "delivered again",
+    "Already rewound": plan.again ? "included" : "skipped",
+    Reason: plan.reason,
+  };
+  return Object.entries(facts).map(
+    ([name, value]) =>
+      value && (
+        <Fragment key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </Fragment>
+      ),
+  );
+}
+
+function SkippedItems({ operation }: { operation: Operation }) {
+  const filter = { batchOperationKey: operation.batchOperationKey, state: "SKIPPED" };
+  const { data } = useLoaded((signal) => count(ITEMS, filter, signal), [filter], { pause: PAUSE });
+  return <Items operation={operation} state="SKIPPED" count={data?.count ?? 0} />;
+}
+
+/** The items that were not changed, with their reasons. */
+function Items(props: { operation: Operation; state: "FAILED" | "SKIPPED"; count: number }) {
+  const { operation, state } = props;
+  if (props.count === 0) return null;
+  const filter = { batchOperationKey: operation.batchOperationKey, state };
+  const word = state === "FAILED" ? "Rejected" : "Skipped";
   return (
-    <section class="panel" aria-labelledby="items">
+    <section class="panel" aria-labelledby={`items-${state}`}>
       <header>
-        <h2 id="items">{counted(failed, "rejected item")}</h2>
+        <h2 id={`items-${state}`}>{counted(props.count, `${word.toLowerCase()} item`)}</h2>
       </header>
       <List<Item>
-        name="Rejected items"
+        name={`${word} items`}
         inputs={[operation.batchOperationKey]}
         load={(page, signal) => search(ITEMS, { filter, page }, signal)}
         itemKey={(item) => item.itemKey}

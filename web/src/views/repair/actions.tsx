@@ -7,7 +7,7 @@ import { type Repair, repairable } from "../../repair.ts";
 import { Menu } from "../../ui/menu.tsx";
 import { matching } from "./data.ts";
 
-export type Action = Repair | "set";
+export type Action = Repair | "set" | "rewind";
 
 /** Milliseconds between two counts while the cluster changes. */
 const PAUSE = 2000;
@@ -38,6 +38,7 @@ export function Actions({
     ["migrate", "Migrate…", hasRunning],
     ["move", "Move tokens…", hasRunning],
     ["set", "Set a variable…", hasRunning],
+    ["rewind", "Rewind…", !!known.current],
     ["suspend", "Suspend…", hasRunning],
     ["cancel", "Cancel instances…", hasRunning || hasSuspended],
   ];

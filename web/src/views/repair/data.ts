@@ -74,7 +74,7 @@ export async function affected(
 }
 
 /** Finds the versions one by one: a sample of instances would miss the rare ones. */
-async function versionsIn(given: Filter, signal: AbortSignal): Promise<Version[]> {
+export async function versionsIn(given: Filter, signal: AbortSignal): Promise<Version[]> {
   const versions: Version[] = [];
   let rest = given;
   while (versions.length <= VERSIONS_MAX) {

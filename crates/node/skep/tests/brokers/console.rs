@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic, its helpers too")]
 
 use crate::common::{Place, repository, text_of};
+use crate::restore_preview::await_archive;
 use crate::search_access::with_checks;
 
 #[test]
@@ -25,6 +26,19 @@ fn console_offers_only_what_a_role_permits() {
 #[ignore = "needs Chromium and the libraries of web/, which ./test extended installs"]
 fn console_plays_the_starter_project_from_an_empty_broker() {
     run_suite(Place::new(2), "starter");
+}
+
+#[test]
+#[ignore = "needs Chromium and the libraries of web/, which ./test extended installs"]
+fn console_rewinds_instances() {
+    let mut place = Place::new(2);
+    place.use_backup_defaults();
+    place.set("ZEEBE_BROKER_DATA_BACKUP_CONTINUOUSINTERVAL", "200ms");
+    place.serve_rest();
+    let broker = place.start();
+    await_archive(&place);
+    run_browser(&place, "rewind");
+    assert_eq!(broker.stop(), Some(0));
 }
 
 fn run_suite(mut place: Place, suite: &str) {
