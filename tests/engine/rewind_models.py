@@ -7,13 +7,14 @@ import sys
 import time
 from collections import Counter
 from concurrent.futures import ProcessPoolExecutor
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import override
 from xml.etree.ElementTree import Element, ParseError, fromstring
 
 from broker import Broker, Failure, Json, default_program, form, wait_for
-from drive import STEPS_MAX, Driver
+from drive import STEPS_MAX, Action, Driver
 from notation import resource
 from run_models import SETTINGS, stand_ins
 from values import Values, tag
@@ -35,6 +36,43 @@ class Forgetful(Driver):
     def activated(self) -> set[str]:
         return set()
 
+    def alike(self, action: Action) -> list[Action]:
+        """The actions for the same element that are possible now, oldest first."""
+        possible = [*self.work({}), *self.events({}), *self.ad_hoc()]
+        same = [one for one in possible if (one.target, kind(one)) == (action.target, kind(action))]
+        return sorted(same, key=lambda one: one.owner)
+
+
+class Recorder(Forgetful):
+    """Notes each action, with its place among those that are alike."""
+
+    sent: tuple[tuple[Action, int], ...] = ()
+
+    @override
+    def send(self, action: Action) -> None:
+        self.sent += ((action, [one.owner for one in self.alike(action)].index(action.owner)),)
+        super().send(action)
+
+    def repeat_without_messages(self) -> None:
+        for action, place in self.sent:
+            if kind(action) != "messages":
+                if len(possible := self.alike(action)) <= place:
+                    raise Failure(f"with its messages delivered again, it does not wait at {action.target}")
+                Forgetful.send(self, replace(possible[place], body=action.body))
+
+    def is_repeatable(self) -> bool:
+        """Whether it has sent messages, and only such work before them as they wait for."""
+        kinds = [kind(action) for action, _ in self.sent]
+        while kinds and kinds[-1] != "messages":
+            kinds.pop()
+        # Resolving an incident or triggering a condition draws new variables.
+        draws = any(kind(action) in ("incidents", "") for action, _ in self.sent)
+        return bool(kinds) and not draws and set(kinds) <= {"messages", "jobs", "user-tasks", "timers"}
+
+
+def kind(action: Action) -> str:
+    return action.path.partition("/")[0]
+
 
 def outcome(records: list[Json]) -> Counter[str]:
     """What has happened, in any order and without keys."""
@@ -46,9 +84,9 @@ def outcome(records: list[Json]) -> Counter[str]:
     return Counter(lines)
 
 
-def rewind(broker: Broker, root: int, millis: int) -> None:
+def rewind(broker: Broker, root: int, millis: int, *, drops: bool) -> None:
     to = datetime.fromtimestamp(millis / 1000, UTC).isoformat(timespec="milliseconds")
-    request = {"filter": {"processInstanceKey": str(root)}, "to": to, "withoutMessages": True, "again": True}
+    request = {"filter": {"processInstanceKey": str(root)}, "to": to, "withoutMessages": drops, "again": True}
     key = broker.require("POST", "/v2/process-instances/rewind", request)["batchOperationKey"]
 
     def has_ended() -> bool:
@@ -84,22 +122,36 @@ def compare(broker: Broker, model: Element, start: Element, seed: int) -> str:
 
     go_on("begin", seed % 3)
     broker.pin(point + 1)
-    expected, successors = go_on("right", STEPS_MAX), 0
+    first, recorder = len(broker.records), Recorder(broker, model, values, f"{seed} right", set())
+    all(recorder.step() for _ in range(STEPS_MAX))
+    expected, successors = outcome(broker.records[first:]), 0
     if not expected:
         return "nothing follows the point"
-    for name in "wrong", "right":
+    for name in ["messages"] * recorder.is_repeatable() + ["wrong", "right"]:
         if len(roots()) != 1 + successors:
             return "it starts other instances"
-        rewind(broker, roots()[0], point)
+        first = len(broker.records)
+        rewind(broker, roots()[0], point, drops=name != "messages")
         successors = len(roots()) - 1
-        found = go_on(name, STEPS_MAX if name == "right" else 1 + seed % 4)
+        if name == "messages":
+            recorder.repeat_without_messages()
+            # The rewind's own records restore the point.
+            later = itertools.dropwhile(lambda one: one["intent"] != "REWOUND", broker.records[first:])
+            require_same(outcome(list(later)), expected)
+        elif name == "wrong":
+            go_on(name, 1 + seed % 4)
+        else:
+            require_same(go_on(name, STEPS_MAX), expected)
     if errors := broker.events("ERROR", "CREATED"):
         raise Failure(f"the engine failed: {errors[0]['value']}")
     if any(one["value"].get("processInstanceKey") == int(bystander["processInstanceKey"]) for one in broker.records):
         raise Failure("another instance has changed")
+    return "same end, also with its messages delivered again" if recorder.is_repeatable() else "same end"
+
+
+def require_same(found: Counter[str], expected: Counter[str]) -> None:
     if found != expected:
         raise Failure(f"the rewound run lacks {expected - found!s:.400}, and adds {found - expected!s:.400}")
-    return "same end"
 
 
 def check(options: argparse.Namespace, path: Path) -> str:
@@ -137,7 +189,7 @@ def main() -> int:
     paths = [path for one in options.models for path in (sorted(one.rglob("*.bpmn")) if one.is_dir() else [one])]
     with ProcessPoolExecutor(options.jobs) as pool:
         results = Counter(pool.map(check, itertools.repeat(options), paths))
-    print(f"\n{len(paths)} models:", *(f"{count:6} {kind}" for kind, count in results.most_common()), sep="\n")
+    print(f"\n{len(paths)} models:", *(f"{count:6} {name}" for name, count in results.most_common()), sep="\n")
     return 1 if results["failed"] or not results["same end"] else 0
 
 

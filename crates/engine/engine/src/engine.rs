@@ -521,6 +521,7 @@ fn evaluate(
     // What a process does by itself needs no permission.
     p.rights = None;
     p.retry = None;
+    deliveries::turns::touch(p, &first.command)?;
     loop {
         deliveries::deliver(p, false)?;
         let next = p.follow_ups.front();

@@ -16,7 +16,7 @@ use skep_protocol::{
 use skep_state::{EVALUATION_BYTES_MAX, LimitExceeded, Txn};
 
 use crate::banned::Banned;
-use crate::behaviours::deliveries::Pending;
+use crate::behaviours::deliveries::Deliveries;
 use crate::definitions::Definitions;
 use crate::hierarchy::{self, Hierarchies};
 use crate::instances::{ElementInstance, Instances};
@@ -103,7 +103,7 @@ pub(crate) struct Processing<'a> {
     /// Commands for other partitions that are sent after the follow-up commands.
     pub deferred: Vec<(PartitionId, Command)>,
     /// Restored messages that are delivered after the follow-up commands.
-    pub deliveries: Vec<Pending>,
+    pub deliveries: Deliveries,
     /// Set during the first step of a repeated evaluation.
     pub retry: Option<Retry>,
     /// Position of the command being evaluated.
@@ -152,7 +152,7 @@ impl<'a> Processing<'a> {
             follow_ups_left: limits::FOLLOW_UPS_MAX,
             stops_before: Position::NONE,
             deferred: Vec::new(),
-            deliveries: Vec::new(),
+            deliveries: Deliveries::default(),
             retry: None,
             source: Position::NONE,
             operation_reference: OperationReference::NONE,

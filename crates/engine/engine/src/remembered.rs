@@ -34,6 +34,8 @@ pub(crate) struct Remembered {
     waiting_tokens: FxHashMap<Key, u32>,
     /// Whether any process instance is suspended, if that is known.
     pub any_suspended: Option<bool>,
+    /// Whether any message of an inbox may have to wait for its turn, if that is known.
+    pub any_turns: Option<bool>,
     /// Whether an erasure waits for the end of a process instance, if that is known.
     pub any_pending_erasure: Option<bool>,
     /// The batch operations that rewind instances here, once they were needed.

@@ -160,6 +160,9 @@ pub struct ProcessMessageSubscription {
     /// The span that has sent the message being correlated.
     #[prost(message, optional, boxed, tag = "14")]
     pub trace_parent: Option<Box<TraceContext>>,
+    /// In CORRELATED: whether the instance had consumed the message before a rewind or a restore.
+    #[prost(bool, tag = "15")]
+    pub is_redelivered: bool,
 }
 
 /// A subscription of a message start event; it exists on every partition.

@@ -30,7 +30,7 @@ pub struct Rewind {
     /// Whether the messages that were consumed after the point are dropped.
     #[prost(bool, tag = "3")]
     pub drops_messages: bool,
-    /// Whether it includes instances that were rewound to the same point before.
+    /// Whether it includes instances that were rewound for the same job, element or time before.
     #[prost(bool, tag = "4")]
     pub again: bool,
     /// For the audit log.

@@ -1,35 +1,86 @@
 //! Passes messages to the elements that have subscribed to them.
 //!
 //! An instance that has come back has an inbox with the messages that it had consumed. They are
-//! delivered in the evaluation that opens their subscriptions, so that no overdue timer wins against
-//! them. The oldest goes first, and the next one waits until no step is left.
+//! delivered oldest first, each after the steps of the one before.
+//!
+//! **Invariants**
+//! - A message waits for the work that had preceded it ([`turns`]), and for nothing else. So it
+//!   arrives in the evaluation that opens its subscription or ends that work.
+//! - If it has a subscription, no job, user task, timer or message overtakes it ([`precede`]).
+
+pub(crate) mod turns;
 
 use std::collections::VecDeque;
 
 use skep_bpmn::model::ElementKind;
 use skep_protocol::values::ProcessMessageSubscription as Subscription;
 use skep_protocol::{
-    Key, MessageSubscriptionIntent, PartitionId, ProcessMessageSubscriptionIntent, Tenant,
+    Feature, Key, MessageSubscriptionIntent, PartitionId, ProcessMessageSubscriptionIntent, Tenant,
 };
 
 use crate::behaviours::events::{self, Trigger};
 use crate::behaviours::{channel, messages as correlation};
 use crate::processing::{Processing, Result};
+use crate::tables::turns::{self as table, Held};
 use crate::tables::{inboxes, process_message_subscriptions as subscriptions};
 
-/// The restored messages that a subscription may take, oldest first, and the owner of their inbox.
+/// What an evaluation has yet to do for restored messages.
+#[derive(Default)]
+pub(crate) struct Deliveries {
+    pending: Vec<Pending>,
+    progress: turns::Progress,
+}
+
+/// The restored messages for one subscription, with their ranks. There is at least one.
+struct Pending {
+    key: Key,
+    element: Key,
+    element_id: String,
+    tenant: Tenant,
+    owner: Key,
+    messages: VecDeque<(u64, Subscription)>,
+}
+
+impl Pending {
+    fn rank(&self) -> u64 {
+        self.messages[0].0
+    }
+
+    /// The element that had consumed a message gets it before others.
+    fn order(&self) -> (u64, bool, Key) {
+        let is_other = self.messages[0].1.element_id != self.element_id;
+        (self.rank(), is_other, self.key)
+    }
+}
+
+/// The root instance that has the inbox of an element instance, if there is one.
+pub(crate) fn inbox_of(p: &mut Processing, element: Key) -> Result<Option<Key>> {
+    if !element.is_some() {
+        return Ok(None);
+    }
+    let owner = p
+        .instance(element)?
+        .and_then(|it| Some(it.given.as_ref()?.inbox));
+    Ok(owner.filter(|owner| *owner > 0).map(Key))
+}
+
+/// Deletes an inbox.
+pub(crate) fn clear(p: &mut Processing, owner: Key) -> Result<()> {
+    p.remembered.any_turns = None;
+    table::clear(p.txn, owner)?;
+    inboxes::clear(p.txn, owner)
+}
+
+/// Notes the restored messages that a subscription may take.
 ///
 /// A message for which the instance had waited is kept for that: it does not trigger a boundary event
 /// or an event sub-process on the way there.
-fn restored_for(
-    p: &mut Processing,
-    subscription: &Subscription,
-) -> Result<(Key, VecDeque<(u64, Subscription)>)> {
-    let instance = p.instance(Key(subscription.element_instance_key))?;
-    let inbox = instance.and_then(|it| Some((it.given.as_ref()?.inbox, it.process)));
-    let Some((owner, process)) = inbox.filter(|(owner, _)| *owner > 0) else {
-        return Ok((Key::NONE, VecDeque::new()));
+pub(crate) fn expect(p: &mut Processing, key: Key, subscription: &Subscription) -> Result<()> {
+    let element = Key(subscription.element_instance_key);
+    let Some(owner) = inbox_of(p, element)? else {
+        return Ok(());
     };
+    let process = p.existing_instance(element)?.process;
     let is_awaited = |id: &str| {
         let kind = process.element_by_id(id).map(|element| &element.kind);
         kind.is_some_and(|it| {
@@ -39,94 +90,126 @@ fn restored_for(
             )
         })
     };
-    let mut messages = inboxes::matching(p.txn, Key(owner), subscription)?;
+    let mut messages = inboxes::matching(p.txn, owner, subscription)?;
     if !is_awaited(&subscription.element_id) {
         messages.retain(|(_, message)| !is_awaited(&message.element_id));
     }
-    Ok((Key(owner), messages.into()))
-}
-
-/// Restored messages that wait for the end of the current steps, for one subscription.
-pub(crate) struct Pending {
-    key: Key,
-    element: Key,
-    tenant: Tenant,
-    owner: Key,
-    messages: VecDeque<(u64, Subscription)>,
-}
-
-/// Notes the restored messages for a subscription that opens.
-pub(crate) fn expect(p: &mut Processing, key: Key, subscription: &Subscription) -> Result<()> {
-    let (owner, messages) = restored_for(p, subscription)?;
-    if !messages.is_empty() && p.deliveries.iter().all(|it| it.key != key) {
-        p.deliveries.push(Pending {
+    if !messages.is_empty() && p.deliveries.pending.iter().all(|it| it.key != key) {
+        p.deliveries.pending.push(Pending {
             key,
-            element: Key(subscription.element_instance_key),
-            tenant: p.tenant.clone(),
+            element,
+            element_id: subscription.element_id.clone(),
+            tenant: process.tenant.clone(),
             owner,
-            messages,
+            messages: messages.into(),
         });
     }
     Ok(())
 }
 
-/// Delivers restored messages until a step follows, or all of them if `all` is set.
-pub(crate) fn deliver(p: &mut Processing, all: bool) -> Result<()> {
-    while !p.deliveries.is_empty() && (all || p.follow_ups.is_empty()) {
-        let order = |at: &usize| (p.deliveries[*at].messages[0].0, p.deliveries[*at].key);
-        let oldest = (0..p.deliveries.len()).min_by_key(order);
-        let mut pending = p.deliveries.swap_remove(oldest.expect("it is not empty"));
-        let found = subscriptions::get(p.txn, pending.element, pending.key)?;
-        let Some(subscription) = found.filter(|it| it.state != subscriptions::CLOSING) else {
-            continue;
+/// Delivers the restored messages whose turn has come, until a step follows. If `is_last`, the
+/// evaluation ends before its steps do, and all messages are dealt with.
+pub(crate) fn deliver(p: &mut Processing, is_last: bool) -> Result<()> {
+    while is_last || p.follow_ups.is_empty() {
+        for owner in turns::observe(p)? {
+            let first_held = turns::first_held(p, owner)?;
+            release(p, owner, first_held)?;
+        }
+        let Some(pending) = next(p, |_| true) else {
+            break;
         };
-        let (_, message) = pending.messages.pop_front().expect("it is not empty");
-        p.tenant.clone_from(&pending.tenant);
-        // Another subscription may have taken it.
-        let goes_on = !inboxes::has(p.txn, pending.owner, &message)?
-            || take_one(p, (pending.key, subscription), (pending.owner, &message))?;
-        if goes_on && !pending.messages.is_empty() {
-            p.deliveries.push(pending);
+        let (owner, rank) = (pending.owner, pending.rank());
+        // Without a rank, it was restored before feature level 6.
+        if rank == 0 || rank < turns::first_held(p, owner)? {
+            let key = pending.messages[0].1.message_key;
+            deliver_first(p, pending)?;
+            // The steps of one process must not end the subscription of another for this message.
+            let is_same = |it: &Pending| it.owner == owner && it.messages[0].1.message_key == key;
+            while let Some(same) = next(p, is_same) {
+                deliver_first(p, same)?;
+            }
+        } else {
+            let (subscription, element) = (pending.key, pending.element);
+            table::hold(
+                p.txn,
+                owner,
+                Held {
+                    rank,
+                    subscription,
+                    element,
+                },
+            );
+            p.remembered.any_turns = Some(true);
         }
     }
     Ok(())
 }
 
-/// Correlates its restored messages to a subscription at once, since a newer one is about to arrive.
-/// Returns the subscription, unless a message has ended it.
-pub(crate) fn take_restored(
-    p: &mut Processing,
-    key: Key,
-    subscription: Subscription,
-) -> Result<Option<Subscription>> {
-    let (owner, messages) = restored_for(p, &subscription)?;
-    if messages.is_empty() {
-        return Ok(Some(subscription));
+/// Work of the element `id` is about to end in an element instance. Delivers the restored messages
+/// that this work had not preceded, since they are older. Returns whether there were any.
+pub(crate) fn precede(p: &mut Processing, element: Key, id: &str) -> Result<bool> {
+    let Some(owner) = inbox_of(p, element)? else {
+        return Ok(false);
+    };
+    turns::catch_up(p)?;
+    let end = table::next_work(p.txn, owner, id)?.map_or(u64::MAX, |(rank, _)| rank);
+    release(p, owner, end)?;
+    let mut is_any = false;
+    while let Some(pending) = next(p, |it| it.owner == owner && it.rank() < end) {
+        is_any |= deliver_first(p, pending)?;
     }
-    for (_, message) in messages {
-        if !take_one(p, (key, subscription.clone()), (owner, &message))? {
-            break;
-        }
-    }
-    subscriptions::get(p.txn, Key(subscription.element_instance_key), key)
+    Ok(is_any)
 }
 
-/// Correlates a restored message. Returns whether the subscription can take another one.
-fn take_one(
-    p: &mut Processing,
-    (key, subscription): (Key, Subscription),
-    (owner, message): (Key, &Subscription),
-) -> Result<bool> {
-    if !take(p, key, message, subscription.clone())? {
+/// Makes the subscriptions pending that were held with a message before the rank `end`.
+fn release(p: &mut Processing, owner: Key, end: u64) -> Result<()> {
+    for held in table::take_held(p.txn, owner, end)? {
+        if let Some(subscription) = open(p, held.element, held.subscription)? {
+            expect(p, held.subscription, &subscription)?;
+        }
+    }
+    Ok(())
+}
+
+fn open(p: &Processing, element: Key, key: Key) -> Result<Option<Subscription>> {
+    let found = subscriptions::get(p.txn, element, key)?;
+    Ok(found.filter(|it| it.state != subscriptions::CLOSING))
+}
+
+/// Removes the pending subscription with the oldest message, among those that are meant.
+fn next(p: &mut Processing, is_meant: impl Fn(&Pending) -> bool) -> Option<Pending> {
+    let pending = &mut p.deliveries.pending;
+    let meant = pending.iter().enumerate().filter(|(_, it)| is_meant(it));
+    let (oldest, _) = meant.min_by_key(|(_, it)| it.order())?;
+    Some(pending.swap_remove(oldest))
+}
+
+/// Correlates the first message, and keeps the others pending. Returns whether it was accepted.
+fn deliver_first(p: &mut Processing, mut pending: Pending) -> Result<bool> {
+    let Some(subscription) = open(p, pending.element, pending.key)? else {
         return Ok(false);
+    };
+    let (_, mut message) = pending.messages.pop_front().expect("it is not empty");
+    // Another subscription may have taken it.
+    let is_there = inboxes::has(p.txn, pending.owner, &message)?;
+    if is_there {
+        p.tenant.clone_from(&pending.tenant);
+        message.is_redelivered = p.supports(Feature::Rewinds);
+        if !take(p, pending.key, &message, subscription.clone())? {
+            return Ok(false);
+        }
+        inboxes::remove(p.txn, pending.owner, &message);
+        if subscription.interrupting {
+            let intent = MessageSubscriptionIntent::Delete;
+            let close = correlation::to_message_side(pending.key, &subscription, intent);
+            channel::send(p, PartitionId(subscription.subscription_partition), close)?;
+            return Ok(true);
+        }
     }
-    inboxes::remove(p.txn, owner, message);
-    if subscription.interrupting {
-        let close =
-            correlation::to_message_side(key, &subscription, MessageSubscriptionIntent::Delete);
-        channel::send(p, PartitionId(subscription.subscription_partition), close)?;
+    if !pending.messages.is_empty() {
+        p.deliveries.pending.push(pending);
     }
-    Ok(!subscription.interrupting)
+    Ok(is_there)
 }
 
 /// Passes the message to the element. A subscription that ends with this message is deleted first,
@@ -156,6 +239,7 @@ pub(crate) fn take(
             subscription.message_key = value.message_key;
             subscription.variables.clone_from(&value.variables);
             subscription.trace_parent.clone_from(&value.trace_parent);
+            subscription.is_redelivered = value.is_redelivered;
             p.event(
                 key,
                 ProcessMessageSubscriptionIntent::Correlated,

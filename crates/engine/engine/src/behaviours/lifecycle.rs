@@ -499,7 +499,7 @@ pub(crate) fn release(p: &mut Processing, instance: &ElementInstance) -> Result<
         crate::tables::awaited_results::delete(p.txn, instance.key);
     }
     if instance.given.as_ref().map(|given| given.inbox) == Some(instance.key.0) {
-        crate::tables::inboxes::clear(p.txn, instance.key)?;
+        super::deliveries::clear(p, instance.key)?;
     }
     agents::instance_ended(p, instance);
     business_ids::instance_ended(p, instance);

@@ -67,6 +67,7 @@ pub(crate) fn open(
         is_awaited: false,
         business_id: element_instance.business_id.clone(),
         trace_parent: None,
+        is_redelivered: false,
     };
     begin(p, key, subscription)
 }
@@ -214,6 +215,7 @@ pub(crate) fn send_to_process_side(
         is_awaited: subscription.is_awaited,
         business_id: subscription.business_id.clone(),
         trace_parent: message.and_then(|message| message.trace_parent.clone()),
+        is_redelivered: false,
     };
     channel::send(
         p,

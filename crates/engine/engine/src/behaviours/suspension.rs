@@ -200,8 +200,6 @@ fn withdraw_job(p: &mut Processing, process_instance: Key, key: Key, before: &St
 
 /// Suspends a process instance, and withdraws the first of its jobs and subscriptions.
 pub(crate) fn suspend(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
-    // At the resumption, an overdue timer would come before the subscriptions are open again.
-    deliveries::deliver(p, true)?;
     let suspension = Suspension {
         path: vec![instance.key.0],
         ..Suspension::default()
@@ -377,7 +375,13 @@ pub(crate) fn drain_next(p: &mut Processing, instance: Key) -> Result<()> {
                 written(instance, &command),
             );
             record_timer(p, &command, TimerIntent::Resumed)?;
-            p.follow_up(command);
+            match &command.value {
+                // It must not come before the subscriptions for restored messages are open again.
+                RecordValue::Timer(timer) if deliveries::inbox_of(p, instance)?.is_some() => {
+                    timers::make_due_again(p.txn, timers::owner(timer), command.key)?;
+                }
+                _ => p.follow_up(command),
+            }
         }
     }
     match is_last {

@@ -24,7 +24,7 @@ pub use find::{
     is_assigned, standing, variable,
 };
 pub use read::{PastError, Underway};
-pub use since::{PastRewind, Since};
+pub use since::{PastRewind, Since, Work};
 
 use crate::tables::element_instances::StoredElementInstance;
 use crate::tables::jobs::StoredJob;
@@ -64,6 +64,9 @@ pub struct PastInstance {
     /// If set, it replaces the instance or its last successor, even one that still runs.
     #[prost(message, optional, tag = "9")]
     pub rewind: Option<PastRewind>,
+    /// The work that had preceded the messages of the inbox.
+    #[prost(message, repeated, tag = "10")]
+    pub(crate) work: Vec<Work>,
 }
 
 /// The identifiers that only one active instance of a process may have.

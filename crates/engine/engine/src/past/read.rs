@@ -9,7 +9,7 @@ use skep_protocol::{
 };
 use skep_state::{Read, StateError};
 
-use super::{Claim, Keyed, PastElement, PastInstance, PastVariable};
+use super::{Claim, Keyed, PastElement, PastInstance, PastVariable, Work};
 use crate::limits::PAST_INSTANCE_BYTES_MAX;
 use crate::tables::agents::Agents;
 use crate::tables::suspensions::{self, Waits};
@@ -17,7 +17,7 @@ use crate::tables::{
     channels, compensation_subscriptions, conditional_subscriptions, continuations,
     element_instances, event_triggers, inboxes, incidents, jobs, lists, message_start_events,
     process_message_subscriptions, processes, signal_subscriptions, taken_sequence_flows,
-    task_transitions, timers, user_tasks, variables,
+    task_transitions, timers, turns, user_tasks, variables,
 };
 
 /// Why an instance cannot be taken out of a state.
@@ -129,7 +129,16 @@ impl PastInstance {
         }
         let mut past = PastInstance::default();
         if top.given.is_some_and(|given| given.inbox == key.0) {
-            past.inbox = inboxes::all(state, key)?;
+            let ranks: Vec<u64>;
+            (ranks, past.inbox) = inboxes::all(state, key)?.into_iter().unzip();
+            for (element_id, rank, count) in turns::all_work(state, key)? {
+                let work = Work {
+                    key: 0,
+                    element_id,
+                    messages: ranks.partition_point(|it| *it < rank) as u64,
+                };
+                past.work.extend(std::iter::repeat_n(work, count as usize));
+            }
         }
         let mut suspended = Underway::default();
         let (mut bytes, mut to_read) = (0, vec![key]);

@@ -1,10 +1,12 @@
 //! What a rewind takes back: the work of an instance since its point.
 
+use std::collections::BTreeSet;
+
 use prost::Message;
 use skep_protocol::values::{self, BpmnElementType, PathKeys};
 use skep_protocol::{
     Intent, JobIntent, ProcessInstanceIntent, ProcessMessageSubscriptionIntent, Record,
-    RecordValue, UserTaskIntent,
+    RecordValue, TimerIntent, UserTaskIntent,
 };
 
 /// What makes a past instance that of a rewind.
@@ -42,23 +44,87 @@ pub struct Since {
     /// What other rewinds have marked, which are taken back too.
     #[prost(message, required, tag = "5")]
     pub marked: PathKeys,
+    /// Its work, in the order in which that has ended.
+    #[prost(message, repeated, tag = "6")]
+    pub work: Vec<Work>,
+}
+
+/// A job or user task that was done, or a timer that has fired.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Work {
+    /// Its key, or 0.
+    #[prost(int64, tag = "1")]
+    pub key: i64,
+    /// Its element.
+    #[prost(string, tag = "2")]
+    pub element_id: String,
+    /// The number of listed messages that came before it.
+    #[prost(uint64, tag = "3")]
+    pub messages: u64,
+}
+
+impl Work {
+    /// The element whose work ends with this event.
+    pub(crate) fn ended_by(record: &Record) -> Option<&str> {
+        match (record.intent, &record.value) {
+            (Intent::Job(JobIntent::Completed | JobIntent::ErrorThrown), RecordValue::Job(it)) => {
+                Some(&it.element_id)
+            }
+            (Intent::UserTask(UserTaskIntent::Completing), RecordValue::UserTask(it)) => {
+                Some(&it.element_id)
+            }
+            (Intent::Timer(TimerIntent::Triggered), RecordValue::Timer(it)) => {
+                Some(&it.target_element_id)
+            }
+            _ => None,
+        }
+    }
+
+    /// The same work in a list that begins with further messages.
+    pub(crate) fn after(mut self, messages: usize) -> Work {
+        self.messages = self.messages.saturating_add(messages as u64);
+        self
+    }
 }
 
 impl Since {
     /// Notes a record of the instance. Returns whether that changes anything.
     pub fn observe(&mut self, record: &Record) -> bool {
-        let path = &mut self.path;
+        let (path, messages) = (&mut self.path, self.messages.len() as u64);
+        if let Some(element_id) = Work::ended_by(record) {
+            self.work.push(Work {
+                key: record.key.0,
+                element_id: element_id.to_owned(),
+                messages,
+            });
+            return true;
+        }
         let keys = match (record.intent, &record.value) {
             (
                 Intent::ProcessMessageSubscription(ProcessMessageSubscriptionIntent::Correlated),
                 RecordValue::ProcessMessageSubscription(message),
             ) => {
-                self.messages.push(message.clone());
+                match message.is_redelivered {
+                    // Both it and the work before it are listed already, or precede the point.
+                    true => {
+                        let earlier = self.work.partition_point(|it| it.messages < messages);
+                        self.work.truncate(earlier);
+                    }
+                    false => self.messages.push(message.clone()),
+                }
                 return true;
             }
             (_, RecordValue::ProcessInstanceRewind(rewind)) => {
                 unite(&mut self.marked, &rewind.abandoned);
                 unite(&mut self.marked, &rewind.replaced);
+                // What is about to be repeated must not count twice for the next message.
+                let marked = [&self.marked.jobs, &self.marked.user_tasks];
+                self.work.retain(|it| {
+                    it.messages < messages
+                        || marked
+                            .iter()
+                            .all(|keys| keys.binary_search(&it.key).is_err())
+                });
                 return true;
             }
             (
@@ -78,6 +144,10 @@ impl Since {
 
     /// Adds work that may overlap with this one.
     pub(crate) fn absorb(&mut self, mut other: Since) {
+        let known: BTreeSet<i64> = self.work.iter().map(|it| it.key).collect();
+        let new = other.work.into_iter().filter(|it| !known.contains(&it.key));
+        self.work
+            .extend(new.map(|it| it.after(self.messages.len())));
         self.messages.append(&mut other.messages);
         self.is_incomplete |= other.is_incomplete;
         unite(&mut self.path, &other.path);

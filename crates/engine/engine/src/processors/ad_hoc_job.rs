@@ -31,7 +31,7 @@ pub(super) fn complete(
         return Ok(());
     }
     // What begins in it inherits the business id.
-    let sub_process = p.existing_instance(element)?;
+    let sub_process = job::about_to_end(p, &stored)?;
     jobs::delete(p.txn, command.key, &stored);
     p.instances.change(sub_process.key, |sub_process| {
         sub_process.job_key = Key::NONE

@@ -7,9 +7,10 @@ use skep_protocol::{Command, Intent, JobIntent, Key, RecordValue, Rejection, val
 use crate::behaviours::errors::{self, Caught};
 use crate::behaviours::incidents::{self, Failure};
 use crate::behaviours::{
-    agents, banned, business_ids, events, jobs as behaviour, lifecycle, listeners, suspension,
-    task_listeners, variables,
+    agents, banned, business_ids, deliveries, events, jobs as behaviour, lifecycle, listeners,
+    suspension, task_listeners, variables,
 };
+use crate::instances::ElementInstance;
 use crate::json::Document;
 use crate::processing::{Processing, Result};
 use crate::processors::ad_hoc_job;
@@ -105,7 +106,7 @@ fn complete(p: &mut Processing, command: &Command, value: &values::Job) -> Resul
     if !value.business_id.is_empty() && !gets_business_id(p, command, value, &stored)? {
         return Ok(());
     }
-    let instance = p.existing_instance(Key(stored.job.element_instance_key))?;
+    let instance = about_to_end(p, &stored)?;
     jobs::delete(p.txn, command.key, &stored);
     p.instances
         .change(instance.key, |instance| instance.job_key = Key::NONE);
@@ -124,6 +125,13 @@ fn complete(p: &mut Processing, command: &Command, value: &values::Job) -> Resul
     }
     p.respond(command.key, JobIntent::Completed, job);
     Ok(())
+}
+
+/// The element instance of a job that ends now, after the restored messages that are older.
+pub(super) fn about_to_end(p: &mut Processing, stored: &StoredJob) -> Result<ElementInstance> {
+    let element = Key(stored.job.element_instance_key);
+    deliveries::precede(p, element, &stored.job.element_id)?;
+    p.existing_instance(element)
 }
 
 /// What the event of a completed job says.
@@ -260,7 +268,7 @@ fn throw_error(p: &mut Processing, command: &Command, value: &values::Job) -> Re
         variables: value.variables.clone(),
         ..before.job.clone()
     };
-    let instance = p.existing_instance(Key(before.job.element_instance_key))?;
+    let instance = about_to_end(p, &before)?;
     p.event(command.key, JobIntent::ErrorThrown, job.clone());
     match errors::find(p, &instance, &value.error_code)? {
         Caught::By { catcher, event } => {

@@ -6,7 +6,7 @@ use skep_protocol::{
     RecordValue, Rejection, values,
 };
 
-use crate::behaviours::deliveries::{expect, take, take_restored};
+use crate::behaviours::deliveries::{expect, precede, take};
 use crate::behaviours::{channel, messages as correlation};
 use crate::processing::{Processing, Result};
 use crate::tables::process_message_subscriptions as subscriptions;
@@ -98,7 +98,14 @@ fn correlate(
 ) -> Result<()> {
     let found = match found {
         // Restored messages are older than those in the buffer.
-        Some(open) if open.state != subscriptions::CLOSING => take_restored(p, command.key, open)?,
+        Some(open) if open.state != subscriptions::CLOSING => {
+            let element = Key(open.element_instance_key);
+            expect(p, command.key, &open)?;
+            match precede(p, element, "")? {
+                true => subscriptions::get(p.txn, element, command.key)?,
+                false => Some(open),
+            }
+        }
         found => found,
     };
     let is_gone = found.is_none();

@@ -2,7 +2,7 @@
 
 use skep_protocol::{Command, Key, RecordValue, Rejection, TimerIntent, values};
 
-use crate::behaviours::{events, incidents, timer_starts, timers as behaviour};
+use crate::behaviours::{deliveries, events, incidents, timer_starts, timers as behaviour};
 use crate::processing::{Processing, Result};
 use crate::tables::timers;
 
@@ -24,6 +24,16 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
     if timer.due_date != value.due_date && timer.due_date > p.now() {
         let reason = format!(
             "Expected to trigger timer with key '{}', but it was rescheduled",
+            command.key
+        );
+        p.reject(command, Rejection::invalid_state(reason));
+        return Ok(());
+    }
+    if deliveries::precede(p, Key(timer.element_instance_key), &timer.target_element_id)? {
+        // Their steps may cancel it, or subscribe to further messages.
+        timers::make_due_again(p.txn, owner, command.key)?;
+        let reason = format!(
+            "Expected to trigger timer with key '{}', but older messages come first",
             command.key
         );
         p.reject(command, Rejection::invalid_state(reason));

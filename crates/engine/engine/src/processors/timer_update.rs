@@ -5,7 +5,7 @@
 
 use skep_protocol::{Command, Key, RecordValue, Rejection, TimerIntent, TimerUpdateIntent, values};
 
-use crate::behaviours::{banned, events, suspension};
+use crate::behaviours::{banned, deliveries, events, suspension};
 use crate::limits::DUE_DATE_MAX;
 use crate::processing::{Processing, Result};
 use crate::processors::timer;
@@ -25,7 +25,12 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         return Ok(());
     };
     let due_date = update.due_date_of(&before);
-    if let Some(rejection) = refusal(p, key, &before, due_date)? {
+    let mut refused = refusal(p, key, &before, due_date)?;
+    let (element, id) = (Key(before.element_instance_key), &before.target_element_id);
+    if refused.is_none() && due_date.is_none() && deliveries::precede(p, element, id)? {
+        refused = refusal(p, key, &before, due_date)?;
+    }
+    if let Some(rejection) = refused {
         p.reject(command, rejection);
         return Ok(());
     }

@@ -3,10 +3,10 @@
 
 use skep_bpmn::model::TaskEvent;
 use skep_protocol::values::task_attributes;
-use skep_protocol::{Command, Intent, RecordValue, Rejection, UserTaskIntent, values};
+use skep_protocol::{Command, Intent, Key, RecordValue, Rejection, UserTaskIntent, values};
 
-use crate::behaviours::banned;
 use crate::behaviours::task_listeners::{self, Change};
+use crate::behaviours::{banned, deliveries};
 use crate::json::Document;
 use crate::processing::{Processing, Result};
 use crate::tables::{task_transitions, user_tasks};
@@ -68,6 +68,7 @@ fn complete(p: &mut Processing, command: &Command, value: &values::UserTask) -> 
         p.reject(command, rejection);
         return Ok(());
     }
+    deliveries::precede(p, Key(before.element_instance_key), &before.element_id)?;
     let task = values::UserTask {
         variables: value.variables.clone(),
         action: value.action.clone(),

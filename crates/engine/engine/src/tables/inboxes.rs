@@ -40,10 +40,9 @@ fn ranked(state: &dyn Read, prefix: &TableKey) -> Result<Vec<(u64, Delivery)>, S
     Ok(found)
 }
 
-/// All messages of an instance, oldest first.
-pub(crate) fn all(state: &dyn Read, owner: Key) -> Result<Vec<Delivery>, StateError> {
-    let found = ranked(state, &of_owner(owner))?.into_iter();
-    Ok(found.map(|(_, message)| message).collect())
+/// All messages of an instance, oldest first, with their ranks.
+pub(crate) fn all(state: &dyn Read, owner: Key) -> Result<Vec<(u64, Delivery)>, StateError> {
+    ranked(state, &of_owner(owner))
 }
 
 /// The messages that match a subscription, oldest first, with their ranks.

@@ -55,6 +55,7 @@ pub mod taken_sequence_flows;
 pub mod task_transitions;
 pub(crate) mod tenants;
 pub mod timers;
+pub(crate) mod turns;
 pub mod user_tasks;
 pub mod variables;
 pub(crate) mod versions;
@@ -245,6 +246,8 @@ tables! {
         pub const RETURNED_INSTANCES: u8 = 37;
         /// Buffered messages that were restored with a process instance.
         pub const INBOXES: u8 = 110;
+        /// What the messages of an inbox wait for: (process instance, kind, ...).
+        pub const TURNS: u8 = 160;
         /// Messages in flight: (correlation key, message, process id).
         pub const MESSAGE_DELIVERIES: u8 = 111;
         /// Sizes of the queues of messages, by correlation key.

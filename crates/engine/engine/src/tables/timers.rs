@@ -91,6 +91,14 @@ pub(crate) fn forget_due_date(txn: &mut dyn Txn, key: Key, timer: &values::Timer
     delete_value(txn, &due_key(timer, key));
 }
 
+/// Stores the due date of a timer anew, if it exists, so that it gets another command.
+pub(crate) fn make_due_again(txn: &mut dyn Txn, owner: Key, key: Key) -> Result<(), StateError> {
+    if let Some(timer) = get(txn, owner, key)? {
+        txn.put(due_key(&timer, key).as_bytes(), Vec::new());
+    }
+    Ok(())
+}
+
 /// All timers of an owner.
 pub fn of_owner(state: &dyn Read, owner: Key) -> Result<Vec<(Key, values::Timer)>, StateError> {
     let owner = TableKey::new(prefix::TIMERS).i64(owner.0);

@@ -165,7 +165,8 @@ impl Harness {
         );
         if let Some(expected) = expected {
             // The answer may wait for listeners.
-            let answer = outcome.responses.first();
+            let mut answers = outcome.responses.iter();
+            let answer = answers.find(|it| it.request.request == self.requests);
             let rejection = answer.and_then(|answer| answer.result.clone().err());
             assert_eq!(rejection, expected, "a dry run has said something else");
         }

@@ -1,5 +1,7 @@
 //! An instance that is disturbed and rewound goes on as if nothing had happened.
 
+mod messages;
+
 use proptest::prelude::*;
 use proptest::sample::Index;
 use prost::Message;
@@ -407,98 +409,6 @@ fn an_element_that_a_rewind_has_activated_can_be_a_point() {
     point.rewind(&mut harness, before_job("other"));
     assert_eq!(harness.active(), ["p", "paid"]);
     assert_eq!(harness.variables(root), [r#"id="k""#, "total=3"]);
-}
-
-#[test]
-fn a_message_that_had_arrived_in_time_wins_against_an_overdue_timer() {
-    let process = ProcessBuilder::new("p")
-        .start()
-        .receive_task("paid", "paid", "=id")
-        .service_task("ship", "ship")
-        .end()
-        .timer_boundary("late", "paid", "timeDuration", "PT1M")
-        .end();
-    for is_suspended in [false, true] {
-        let mut harness = Harness::new();
-        harness.deploy(&process.xml());
-        let instance = harness.create("p", r#"{"id":"k"}"#);
-        let point = Point::now(&harness, instance);
-        harness.publish("paid", "k", r#"{"bank":"north"}"#);
-        harness.advance(120_000);
-        if is_suspended {
-            suspend(&mut harness, instance).unwrap();
-        }
-        point.rewind(&mut harness, before_job("price"));
-        if is_suspended {
-            resume(&mut harness, instance).unwrap();
-        }
-        harness.advance(1_001);
-        assert_eq!(harness.active(), ["p", "ship"]);
-        assert_eq!(
-            harness.variables(instance),
-            [r#"bank="north""#, r#"id="k""#]
-        );
-        assert_ends_clean(&mut harness);
-    }
-}
-
-/// Rewinds an instance to its start after some inputs, and repeats those that are jobs. Returns the
-/// active elements and the variables of both runs.
-fn both_runs(process: &ProcessBuilder, inputs: &[&str]) -> [(Vec<String>, Vec<String>); 2] {
-    let (mut harness, instance) = created(process, r#"{"id":"k"}"#);
-    let point = Point::now(&harness, instance);
-    [true, false].map(|is_first| {
-        for input in inputs {
-            match input.strip_prefix("job ") {
-                Some(job_type) => harness.work(job_type, "{}"),
-                None if is_first => harness.publish(input, "k", &format!(r#"{{"{input}":1}}"#)),
-                None => {}
-            }
-        }
-        let end = (harness.active(), harness.variables(instance));
-        if is_first {
-            point.rewind(&mut harness, before_job("a"));
-        }
-        end
-    })
-}
-
-#[test]
-fn messages_are_delivered_again_in_their_order_and_where_they_were_awaited() {
-    let begun = || ProcessBuilder::new("p").start().service_task("a", "a");
-    let choice = begun()
-        .element("eventBasedGateway", "choice", "")
-        .message_catch("m1", "m", "=id")
-        .service_task("x", "x")
-        .move_to("choice")
-        .message_catch("n1", "n", "=id")
-        .service_task("y", "y")
-        .message_catch("m2", "m", "=id")
-        .service_task("z", "z");
-    let on_the_way = begun()
-        .service_task("b", "b")
-        .message_catch("m1", "m", "=id")
-        .service_task("z", "z")
-        .message_boundary("abort", "b", "m", "=id")
-        .service_task("x", "x");
-    let interrupted = ProcessBuilder::new("p")
-        .start()
-        .sub_process("scope")
-        .start_at("inner")
-        .message_catch("m1", "m", "=id")
-        .service_task("y", "y")
-        .leave()
-        .message_boundary("abort", "scope", "n", "=id")
-        .service_task("z", "z");
-    for (process, inputs) in [
-        (choice, &["job a", "n", "job y", "m"][..]),
-        (on_the_way, &["job a", "job b", "m"]),
-        (interrupted, &["m", "n"]),
-    ] {
-        let [first, second] = both_runs(&process, inputs);
-        assert_eq!(first.0, ["p", "z"]);
-        assert_eq!(first, second, "{inputs:?}");
-    }
 }
 
 #[test]

@@ -49,7 +49,7 @@ pub struct RewindArguments {
     /// Do not deliver the messages again that they have consumed since
     #[arg(long)]
     without_messages: bool,
-    /// Include instances that were rewound to the same point before
+    /// Include instances that were rewound for the same job, element or time before
     #[arg(long)]
     again: bool,
     /// The reason, for the audit log

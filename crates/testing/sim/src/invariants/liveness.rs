@@ -21,6 +21,7 @@ const TRANSIENT: &[(u8, &str)] = &[
     (prefix::PROCESS_JOBS, "activatable jobs by process"),
     (prefix::BUSINESS_IDS, "business ids"),
     (prefix::INBOXES, "restored messages"),
+    (prefix::TURNS, "turns of restored messages"),
     (prefix::AGENTS, "agent instances"),
     (prefix::AGENT_REPORTS, "reports of agents"),
     (prefix::JOB_DEADLINES, "deadlines of jobs"),

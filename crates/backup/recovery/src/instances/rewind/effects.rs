@@ -32,7 +32,7 @@ pub(super) fn of(record: &Record, is_manual: bool) -> Option<Effect> {
         (
             Intent::ProcessMessageSubscription(ProcessMessageSubscriptionIntent::Correlated),
             RecordValue::ProcessMessageSubscription(message),
-        ) => Effect::Message(message.message_name.clone()),
+        ) if !message.is_redelivered => Effect::Message(message.message_name.clone()),
         (
             Intent::ProcessInstance(ProcessInstanceIntent::ElementCompleted),
             RecordValue::ProcessInstance(it),
@@ -49,9 +49,6 @@ pub(super) fn of(record: &Record, is_manual: bool) -> Option<Effect> {
                     "has broadcast a signal, which its receivers keep"
                 }
                 (Element::EventSubProcess, ..) => return None,
-                (Element::BoundaryEvent | Element::StartEvent, BpmnEventType::Message, _) => {
-                    "has received a message. If that is delivered again, it may come before the work is repeated"
-                }
                 (_, BpmnEventType::Signal, false) => {
                     "has received a signal, which is not delivered again"
                 }

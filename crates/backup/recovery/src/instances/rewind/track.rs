@@ -116,6 +116,8 @@ impl Track {
                 "timer '{id}' is overdue, and fires at once unless a message ends its wait"
             ))
         });
+        let restored = content.inbox.iter();
+        let effects = effects.chain(restored.map(|it| Effect::Message(it.message_name.clone())));
         let definition_keys = content.definition_keys();
         let processes = definition_keys
             .iter()

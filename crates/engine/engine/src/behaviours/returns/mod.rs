@@ -39,8 +39,8 @@ use self::keys::Keys;
 use self::lineage::{Lineage, note_original_keys};
 use self::replace::Present;
 use crate::behaviours::{
-    agents, business_ids, channel, conditions, events, jobs as job_behaviour, messages, suspension,
-    task_listeners,
+    agents, business_ids, channel, conditions, deliveries, events, jobs as job_behaviour, messages,
+    suspension, task_listeners,
 };
 use crate::instances::ElementInstance;
 use crate::past::{Keyed, PastElement, PastInstance};
@@ -103,6 +103,7 @@ pub(crate) fn bring_back(
             task_listeners::bring_back(p, &instance, transition)?;
         }
     }
+    deliveries::turns::note_restored(p)?;
     open(p, subscriptions, &messages)?;
     for message in &messages {
         let element = Key(message.element_instance_key);
@@ -131,6 +132,9 @@ fn fill_inbox(p: &mut Processing, past: &mut PastInstance) {
     for (index, message) in past.inbox.iter().enumerate().rev() {
         let rank = if is_ranked { index as u64 + 1 } else { 0 };
         inboxes::add(p.txn, owner, message, rank);
+    }
+    if is_ranked {
+        deliveries::turns::begin(p, owner, &past.work, past.inbox.len());
     }
     for element in &mut past.elements {
         let given = Given {

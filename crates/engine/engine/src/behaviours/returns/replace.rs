@@ -16,8 +16,8 @@ use skep_protocol::{Key, ProcessInstanceIntent, RecordValue, VariableIntent};
 use super::variable_value;
 use crate::behaviours::banned::process_instance_of;
 use crate::behaviours::{
-    business_ids, compensation, deletions, incidents, instance_tree, jobs, joins, lifecycle,
-    message_starts, subscriptions, suspension, task_listeners,
+    business_ids, compensation, deletions, deliveries, incidents, instance_tree, jobs, joins,
+    lifecycle, message_starts, subscriptions, suspension, task_listeners,
 };
 use crate::instances::ElementInstance;
 use crate::past::{PastElement, PastInstance};
@@ -25,7 +25,7 @@ use crate::processing::{Processing, Result};
 use crate::tables::element_instances::{self, ElementState};
 use crate::tables::suspensions::Phase;
 use crate::tables::variables::StoredVariable;
-use crate::tables::{continuations, event_triggers, inboxes, lists, variables};
+use crate::tables::{continuations, event_triggers, lists, variables};
 
 /// What is left of the present state. It is empty for an instance that has ended.
 #[derive(Default)]
@@ -56,7 +56,7 @@ impl Present {
         let kept: BTreeSet<Key> = present.kept_keys.values().copied().map(Key).collect();
         let tree = tree(p, root)?;
         drop_steps(p, &tree)?;
-        inboxes::clear(p.txn, root)?;
+        deliveries::clear(p, root)?;
         for instance in tree.into_iter().rev() {
             let instance = p.existing_instance(instance.key)?;
             let suspension = suspension::discard(p, &instance)?;

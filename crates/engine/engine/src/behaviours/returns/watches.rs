@@ -94,8 +94,12 @@ pub(crate) fn add_to(p: &Processing, operation: Key, past: &mut PastInstance) ->
     }
     // One that was on its way is among the consumed ones, unless another instance has got it.
     past.messages.clear();
+    let work = std::mem::take(&mut rewind.since.work);
     let mut consumed = std::mem::take(&mut rewind.since.messages);
     if !rewind.instructions.drops_messages {
+        let earlier = past.inbox.len();
+        past.work
+            .extend(work.into_iter().map(|it| it.after(earlier)));
         // The inbox stores a message once, however often it is added.
         past.inbox.append(&mut consumed);
     }

@@ -200,6 +200,12 @@ fn watch() -> impl Strategy<Value = Watch> {
     })
 }
 
+/// A block in a scope with a boundary event for a message.
+pub fn interrupted_by_message(inner: Block, interrupting: bool) -> Block {
+    let by = By::Message;
+    Block::Bordered(Watch { by, interrupting }, Box::new(inner))
+}
+
 /// The process under construction.
 #[derive(Debug, Default)]
 pub struct Built {

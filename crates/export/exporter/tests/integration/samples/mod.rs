@@ -143,6 +143,7 @@ fn messages() -> Vec<(Intent, RecordValue)> {
         is_awaited: true,
         business_id: String::new(),
         trace_parent: Some(Box::default()),
+        is_redelivered: false,
     };
     let start = MessageStartEventSubscription {
         process_definition_key: 5,

@@ -35,6 +35,7 @@ fn belongs_to_an_instance(table: u8) -> bool {
             prefix::RANKED_JOBS,
             prefix::PROCESS_JOBS,
             prefix::TASK_TRANSITIONS,
+            prefix::TURNS,
         ]
         .contains(&table)
 }
