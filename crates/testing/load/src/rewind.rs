@@ -1,5 +1,6 @@
 //! A rewind beside many waiting instances and other work.
 
+use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
 
 use clap::Args;
@@ -29,9 +30,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 pub struct Arguments {
     #[command(flatten)]
     pub broker: BrokerArguments,
-    /// Instances that wait, of which a worker touches every hundredth
+    /// Instances that wait
     #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(100..))]
     instances: u64,
+    /// A worker touches one in so many of them
+    #[arg(long, default_value = "100")]
+    one_in: NonZeroUsize,
 }
 
 /// Runs the measurement.
@@ -47,7 +51,7 @@ pub async fn measure(arguments: &Arguments) -> Result<Report, Failure> {
     let keys = fill(&clients, arguments.instances, VARIABLE_BYTES, &mut report).await?;
     block_in_place(|| place.run(&["backup", "take", "1", "--wait"]))?;
     settle(&broker, &mut report).await?;
-    let touched = Vec::from_iter(keys.into_iter().step_by(100));
+    let touched = Vec::from_iter(keys.into_iter().step_by(arguments.one_in.get()));
     touch(&rest, &touched).await?;
     report.add("touched", touched.len() as f64, "instances");
     // Until the log archive has it.
