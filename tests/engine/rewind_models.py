@@ -67,7 +67,7 @@ class Recorder(Forgetful):
             kinds.pop()
         # Resolving an incident or triggering a condition draws new variables.
         draws = any(kind(action) in ("incidents", "") for action, _ in self.sent)
-        return bool(kinds) and not draws and set(kinds) <= {"messages", "jobs", "user-tasks", "timers"}
+        return bool(kinds) and not draws and set(kinds) <= {"messages", "jobs", "user-tasks", "timers", "signals"}
 
 
 def kind(action: Action) -> str:

@@ -15,12 +15,14 @@ use std::collections::VecDeque;
 use skep_bpmn::model::ElementKind;
 use skep_protocol::values::ProcessMessageSubscription as Subscription;
 use skep_protocol::{
-    Feature, Key, MessageSubscriptionIntent, PartitionId, ProcessMessageSubscriptionIntent, Tenant,
+    Command, Feature, Key, MessageSubscriptionIntent, PartitionId,
+    ProcessMessageSubscriptionIntent, Rejection, Tenant,
 };
 
 use crate::behaviours::events::{self, Trigger};
 use crate::behaviours::{channel, messages as correlation};
 use crate::processing::{Processing, Result};
+use crate::tables::element_instances::ElementState;
 use crate::tables::turns::{self as table, Held};
 use crate::tables::{inboxes, process_message_subscriptions as subscriptions};
 
@@ -159,6 +161,51 @@ pub(crate) fn precede(p: &mut Processing, element: Key, id: &str) -> Result<bool
         is_any |= deliver_first(p, pending)?;
     }
     Ok(is_any)
+}
+
+/// The same for a client's command that ends a job or a user task. Rejects it if a message interrupts
+/// the element, since its result would be dropped. Returns whether it did.
+pub(crate) fn interrupt(
+    p: &mut Processing,
+    command: &Command,
+    element: Key,
+    id: &str,
+) -> Result<bool> {
+    if !precede(p, element, id)? || !is_interrupted(p, element)? {
+        return Ok(false);
+    }
+    let reason = format!(
+        "Expected to execute {} {} for key '{}', but a message that is delivered again has interrupted element '{id}'",
+        command.intent.value_type().name(),
+        command.intent.name(),
+        command.key
+    );
+    p.reject(command, Rejection::not_found(reason));
+    Ok(true)
+}
+
+/// Whether an event is about to terminate an element instance.
+fn is_interrupted(p: &mut Processing, element: Key) -> Result<bool> {
+    let mut inner = p.existing_instance(element)?;
+    // The jobs of its listeners are needed for that.
+    if inner.state == ElementState::Terminating {
+        return Ok(false);
+    }
+    while !inner.is_interrupted_from_outside() {
+        let outer = match inner.is_process() {
+            true => inner.parent_element_instance_key,
+            false => inner.flow_scope_key,
+        };
+        if !outer.is_some() {
+            return Ok(false);
+        }
+        let outer = p.existing_instance(outer)?;
+        if !inner.is_process() && outer.interrupted_by.is_some() && !outer.admits(inner.element) {
+            break;
+        }
+        inner = outer;
+    }
+    Ok(true)
 }
 
 /// Makes the subscriptions pending that were held with a message before the rank `end`.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use prost::Message;
-use skep_protocol::values::{self, BpmnElementType, PathKeys};
+use skep_protocol::values::{self, BpmnElementType, BpmnEventType, PathKeys};
 use skep_protocol::{
     Intent, JobIntent, ProcessInstanceIntent, ProcessMessageSubscriptionIntent, Record,
     RecordValue, TimerIntent, UserTaskIntent,
@@ -49,7 +49,7 @@ pub struct Since {
     pub work: Vec<Work>,
 }
 
-/// A job or user task that was done, or a timer that has fired.
+/// A job or user task that was done, or the event of a timer, a signal or a condition.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Work {
     /// Its key, or 0.
@@ -76,6 +76,14 @@ impl Work {
             (Intent::Timer(TimerIntent::Triggered), RecordValue::Timer(it)) => {
                 Some(&it.target_element_id)
             }
+            (
+                Intent::ProcessInstance(ProcessInstanceIntent::ElementCompleted),
+                RecordValue::ProcessInstance(it),
+            ) => matches!(
+                it.event_type(),
+                BpmnEventType::Signal | BpmnEventType::Conditional
+            )
+            .then_some(&it.element_id),
             _ => None,
         }
     }

@@ -27,11 +27,14 @@ pub(super) fn complete(
             return Ok(());
         }
     };
+    if job::is_overtaken(p, command, &stored.job)? {
+        return Ok(());
+    }
     if !value.business_id.is_empty() && !job::gets_business_id(p, command, value, &stored)? {
         return Ok(());
     }
     // What begins in it inherits the business id.
-    let sub_process = job::about_to_end(p, &stored)?;
+    let sub_process = p.existing_instance(element)?;
     jobs::delete(p.txn, command.key, &stored);
     p.instances.change(sub_process.key, |sub_process| {
         sub_process.job_key = Key::NONE

@@ -10,7 +10,6 @@ use crate::behaviours::{
     agents, banned, business_ids, deliveries, events, jobs as behaviour, lifecycle, listeners,
     suspension, task_listeners, variables,
 };
-use crate::instances::ElementInstance;
 use crate::json::Document;
 use crate::processing::{Processing, Result};
 use crate::processors::ad_hoc_job;
@@ -103,10 +102,13 @@ fn complete(p: &mut Processing, command: &Command, value: &values::Job) -> Resul
         p.reject(command, rejection);
         return Ok(());
     }
+    if is_overtaken(p, command, &stored.job)? {
+        return Ok(());
+    }
     if !value.business_id.is_empty() && !gets_business_id(p, command, value, &stored)? {
         return Ok(());
     }
-    let instance = about_to_end(p, &stored)?;
+    let instance = p.existing_instance(Key(stored.job.element_instance_key))?;
     jobs::delete(p.txn, command.key, &stored);
     p.instances
         .change(instance.key, |instance| instance.job_key = Key::NONE);
@@ -127,11 +129,14 @@ fn complete(p: &mut Processing, command: &Command, value: &values::Job) -> Resul
     Ok(())
 }
 
-/// The element instance of a job that ends now, after the restored messages that are older.
-pub(super) fn about_to_end(p: &mut Processing, stored: &StoredJob) -> Result<ElementInstance> {
-    let element = Key(stored.job.element_instance_key);
-    deliveries::precede(p, element, &stored.job.element_id)?;
-    p.existing_instance(element)
+/// Delivers the restored messages that are older than the end of a job. Returns whether one of them
+/// interrupts it, which rejects the command.
+pub(super) fn is_overtaken(
+    p: &mut Processing,
+    command: &Command,
+    job: &values::Job,
+) -> Result<bool> {
+    deliveries::interrupt(p, command, Key(job.element_instance_key), &job.element_id)
 }
 
 /// What the event of a completed job says.
@@ -268,7 +273,10 @@ fn throw_error(p: &mut Processing, command: &Command, value: &values::Job) -> Re
         variables: value.variables.clone(),
         ..before.job.clone()
     };
-    let instance = about_to_end(p, &before)?;
+    if is_overtaken(p, command, &before.job)? {
+        return Ok(());
+    }
+    let instance = p.existing_instance(Key(before.job.element_instance_key))?;
     p.event(command.key, JobIntent::ErrorThrown, job.clone());
     match errors::find(p, &instance, &value.error_code)? {
         Caught::By { catcher, event } => {

@@ -27,8 +27,8 @@ use skep_protocol::{
 
 use crate::behaviours::user_tasks::Properties;
 use crate::behaviours::{
-    ad_hoc, agents, banned, business_ids, deletions, instance_tree, jobs as job_behaviour,
-    message_starts,
+    ad_hoc, agents, banned, business_ids, deletions, deliveries, instance_tree,
+    jobs as job_behaviour, message_starts,
 };
 use crate::definitions::Definition;
 use crate::instances::ElementInstance;
@@ -197,6 +197,7 @@ fn migrate(
     migration: &Migration,
     instances: &[ElementInstance],
 ) -> Result<()> {
+    deliveries::turns::migrate(p, command.key, &migration.mapping)?;
     for instance in instances {
         migrate_instance(p, migration, instance)?;
     }

@@ -25,13 +25,19 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         return Ok(());
     };
     let due_date = update.due_date_of(&before);
-    let mut refused = refusal(p, key, &before, due_date)?;
-    let (element, id) = (Key(before.element_instance_key), &before.target_element_id);
-    if refused.is_none() && due_date.is_none() && deliveries::precede(p, element, id)? {
-        refused = refusal(p, key, &before, due_date)?;
-    }
-    if let Some(rejection) = refused {
+    if let Some(rejection) = refusal(p, key, &before, due_date)? {
         p.reject(command, rejection);
+        return Ok(());
+    }
+    let (element, id) = (Key(before.element_instance_key), &before.target_element_id);
+    if due_date.is_none()
+        && deliveries::precede(p, element, id)?
+        && !events::is_awaited(p, element, id)?
+    {
+        let reason = format!(
+            "Expected to fire timer with key '{key}', but a message that is delivered again has ended its wait"
+        );
+        p.reject(command, Rejection::invalid_state(reason));
         return Ok(());
     }
     let updated = values::TimerUpdate {

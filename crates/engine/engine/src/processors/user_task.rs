@@ -68,7 +68,14 @@ fn complete(p: &mut Processing, command: &Command, value: &values::UserTask) -> 
         p.reject(command, rejection);
         return Ok(());
     }
-    deliveries::precede(p, Key(before.element_instance_key), &before.element_id)?;
+    if deliveries::interrupt(
+        p,
+        command,
+        Key(before.element_instance_key),
+        &before.element_id,
+    )? {
+        return Ok(());
+    }
     let task = values::UserTask {
         variables: value.variables.clone(),
         action: value.action.clone(),

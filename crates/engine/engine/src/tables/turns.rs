@@ -112,6 +112,13 @@ pub(crate) fn remove_wait(txn: &mut dyn Txn, owner: Key, id: &str, element: Key)
     delete(txn, &wait(owner, id, element));
 }
 
+/// The element id and element instance of all waits.
+pub(crate) fn all_waits(state: &dyn Read, owner: Key) -> Result<Vec<(String, Key)>, StateError> {
+    let name = |reader: &mut KeyReader<'_>| (rest(reader).text(), Key(reader.i64()));
+    let found = entries_with_prefix::<_, ()>(state, &of_kind(owner, WAITS), name)?;
+    Ok(found.into_iter().map(|(wait, ())| wait).collect())
+}
+
 /// The first wait whose element id is greater than `after`.
 pub(crate) fn next_wait(
     state: &dyn Read,

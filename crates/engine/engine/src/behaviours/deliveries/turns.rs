@@ -1,22 +1,25 @@
 //! Decides when the turn of a restored message has come.
 //!
-//! A message is held while the instance waits for a job, a user task or a timer that had ended before
-//! it. On the same path, it therefore arrives at the same place. Work that the instance does not reach
-//! again holds nothing back.
+//! A message is held while the instance waits for [`Work`] that had ended before it. On the same
+//! path, it therefore arrives at the same place. Work that the instance does not reach again holds
+//! nothing back.
 //!
 //! **Invariant**: while no instance has turns, only those with an inbox read anything here.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use skep_protocol::{
-    Command, Intent, JobIntent, Key, Record, RecordType, RecordValue, TimerIntent, UserTaskIntent,
+    Command, ConditionalSubscriptionIntent, Intent, JobIntent, Key, Record, RecordType,
+    RecordValue, SignalSubscriptionIntent, TimerIntent, UserTaskIntent,
 };
 
 use super::inbox_of;
 use crate::behaviours::banned::process_instance_of;
 use crate::past::Work;
 use crate::processing::{Processing, Result};
-use crate::tables::{continuations, timers, turns};
+use crate::tables::{
+    conditional_subscriptions, continuations, signal_subscriptions, timers, turns,
+};
 
 /// How far an evaluation has been observed.
 #[derive(Default)]
@@ -38,6 +41,30 @@ pub(crate) fn begin(p: &mut Processing, owner: Key, work: &[Work], messages: usi
         turns::set_work(p.txn, owner, id, (rank, count));
         p.remembered.any_turns = Some(true);
     }
+}
+
+/// Gives the work of migrated elements the ids of their targets.
+pub(crate) fn migrate(
+    p: &mut Processing,
+    instance: Key,
+    mapping: &BTreeMap<String, String>,
+) -> Result<()> {
+    let Some(owner) = inbox_of(p, instance)? else {
+        return Ok(());
+    };
+    let mapped = |id: String| mapping.get(&id).cloned().unwrap_or(id);
+    let mut counts: BTreeMap<(String, u64), u64> = BTreeMap::new();
+    for (id, rank, count) in turns::all_work(p.txn, owner)? {
+        turns::set_work(p.txn, owner, &id, (rank, 0));
+        *counts.entry((mapped(id), rank)).or_default() += count;
+    }
+    for ((id, rank), count) in counts {
+        turns::set_work(p.txn, owner, &id, (rank, count));
+    }
+    for (id, element) in turns::all_waits(p.txn, owner)? {
+        turns::add_wait(p.txn, owner, &mapped(id), element);
+    }
+    Ok(())
 }
 
 fn is_any(p: &mut Processing) -> Result<bool> {
@@ -86,9 +113,10 @@ fn note(p: &mut Processing, ended_by: fn(&Record) -> Option<&str>) -> Result<()>
     }
     for index in first..end {
         let record = &p.outcome.records[index];
-        let root = record.root_process_instance_key();
-        let root = root.filter(|_| record.record_type == RecordType::Event);
-        let Some(owner) = owner_of(p, root)? else {
+        let element = begun_by(record).map(|(_, element)| element);
+        let element = element.or_else(|| record.root_process_instance_key());
+        let element = element.filter(|_| record.record_type == RecordType::Event);
+        let Some(owner) = owner_of(p, element)? else {
             continue;
         };
         p.deliveries.progress.changed.insert(owner);
@@ -118,6 +146,14 @@ fn begun_by(record: &Record) -> Option<(&str, Key)> {
         (Intent::Timer(TimerIntent::Created), RecordValue::Timer(it)) => {
             Some((&it.target_element_id, Key(it.element_instance_key)))
         }
+        (
+            Intent::SignalSubscription(SignalSubscriptionIntent::Created),
+            RecordValue::SignalSubscription(it),
+        ) => Some((&it.catch_event_id, Key(it.catch_event_instance_key))),
+        (
+            Intent::ConditionalSubscription(ConditionalSubscriptionIntent::Created),
+            RecordValue::ConditionalSubscription(it),
+        ) => Some((&it.catch_event_id, Key(it.element_instance_key))),
         _ => None,
     }
 }
@@ -149,7 +185,11 @@ fn waits(p: &mut Processing, element: Key, id: &str) -> Result<bool> {
         return Ok(true);
     }
     let timers = timers::of_owner(p.txn, element)?;
-    Ok(timers.iter().any(|(_, it)| it.target_element_id == id))
+    let signals = signal_subscriptions::of(p.txn, element)?;
+    let conditions = conditional_subscriptions::of(p.txn, element)?;
+    Ok(timers.iter().any(|(_, it)| it.target_element_id == id)
+        || signals.iter().any(|(_, it)| it.catch_event_id == id)
+        || conditions.iter().any(|(_, it)| it.catch_event_id == id))
 }
 
 /// Whether steps are left. Until they are evaluated, it is not known what the instance waits for.

@@ -8,12 +8,15 @@ use skep_engine::tables::element_instances::ElementState;
 use skep_engine::tables::jobs::StoredJob;
 use skep_engine::tables::prefix;
 use skep_protocol::values::{self, Rewind, TimerAction};
-use skep_protocol::{Command, JobIntent, Key, MessageIntent, TimerUpdateIntent, UserTaskIntent};
+use skep_protocol::{
+    Command, JobIntent, Key, MessageIntent, RejectionType, SignalIntent, TimerUpdateIntent,
+    UserTaskIntent, VariableDocumentIntent,
+};
 use skep_state::KeyReader;
 
 use super::{Point, assert_ends_clean, before_job};
 use crate::harness::Harness;
-use crate::helpers::{created, resume, suspend};
+use crate::helpers::{created, latest, migrate, refusal, resume, suspend};
 use crate::random::blocks::{Block, block, interrupted_by_message, processes};
 use crate::random::{cases, run_to_the_end};
 
@@ -194,10 +197,19 @@ fn a_held_message_is_not_overtaken_by_a_newer_job_timer_or_message() {
         .end()
         .message_boundary("abort", "b", "n", "=id")
         .service_task("z", "z");
-    for newer in ["job b", "hour", "m"] {
+    for newer in ["b", "hour", "m"] {
         let (mut harness, ..) = rewound(&process, &["job a", "n"]);
         assert_eq!(harness.active(), ["p", "a", "b"]);
-        give(&mut harness, newer);
+        if newer == "b" {
+            // The worker must know that its result is not used.
+            let job = harness.job("b");
+            assert_eq!(
+                refusal(harness.complete(job, "{}")).0,
+                RejectionType::NotFound
+            );
+        } else {
+            give(&mut harness, newer);
+        }
         assert_eq!(harness.active(), ["p", "a", "z"], "{newer}");
     }
 }
@@ -291,12 +303,39 @@ fn a_message_for_a_caller_and_a_called_instance_reaches_both() {
     assert_eq!(harness.active(), ["p", "z", "x"]);
 }
 
+#[test]
+fn a_migration_that_renames_elements_keeps_a_message_held() {
+    let (mut harness, instance, _) = rewound(&two_jobs(), &["job a", "m", "job b", "n"]);
+    let renamed = interruptible(|it| {
+        it.service_task("a2", "a")
+            .message_catch("m1", "m", "=id")
+            .service_task("b2", "b")
+            .service_task("c", "c")
+    });
+    harness.deploy(&renamed.xml());
+    let mapping = [
+        ("scope", "scope"),
+        ("abort", "abort"),
+        ("a", "a2"),
+        ("b", "b2"),
+    ];
+    let target = latest(&harness);
+    migrate(&mut harness, instance, target, &mapping).unwrap();
+    give(&mut harness, "job a");
+    assert_eq!(harness.active(), ["p", "scope", "b2"]);
+    give(&mut harness, "job b");
+    assert_eq!(harness.active(), ["p", "z"]);
+}
+
 /// What comes from outside. The index chooses among all that wait.
 #[derive(Clone, Debug)]
 enum Input {
     Job(Index, bool),
     UserTask(Index),
     Timer(Index),
+    Signal,
+    /// Makes the conditions of a process instance true.
+    Ready(Index, u8),
     /// With its time to live.
     Message(&'static str, i64),
 }
@@ -309,6 +348,8 @@ fn inputs(most: usize) -> impl Strategy<Value = Vec<(Input, i64)>> {
             .prop_map(|(which, throws)| Input::Job(which, throws)),
         1 => any::<Index>().prop_map(Input::UserTask),
         2 => any::<Index>().prop_map(Input::Timer),
+        1 => Just(Input::Signal),
+        1 => (any::<Index>(), 1..=u8::MAX).prop_map(|(which, ready)| Input::Ready(which, ready)),
         3 => Just(Input::Message("go", 0)),
         1 => Just(Input::Message("go", 500)),
         1 => Just(Input::Message("knock", 0)),
@@ -322,7 +363,12 @@ fn choose(harness: &Harness, table: u8, which: &Index) -> Option<(Vec<u8>, Vec<u
     all.sort_by_key(|(_, value)| match table {
         prefix::JOBS => job_of(value).element_id.to_string(),
         prefix::TIMERS => values::Timer::decode(&**value).unwrap().target_element_id,
-        _ => values::UserTask::decode(&**value).unwrap().element_id,
+        prefix::USER_TASKS => values::UserTask::decode(&**value).unwrap().element_id,
+        _ => {
+            values::ConditionalSubscription::decode(&**value)
+                .unwrap()
+                .catch_event_id
+        }
     });
     (!all.is_empty()).then(|| which.get(&all).clone())
 }
@@ -362,6 +408,23 @@ fn send(harness: &mut Harness, (input, n): &(Input, i64)) -> Option<u64> {
             };
             Command::new(Key(fields.i64()), TimerUpdateIntent::Update, update)
         }
+        Input::Signal => {
+            let signal = values::Signal {
+                signal_name: "alarm".to_owned(),
+                ..Default::default()
+            };
+            Command::new(Key::NONE, SignalIntent::Broadcast, signal)
+        }
+        Input::Ready(which, ready) => {
+            let (key, _) = choose(harness, prefix::CONDITIONAL_SUBSCRIPTIONS, which)?;
+            let element = &harness.element_instances()[&KeyReader::new(&key).i64()];
+            let document = values::VariableDocument {
+                scope_key: element.process_instance_key,
+                local: true,
+                variables: format!(r#"{{"ready":{ready}}}"#),
+            };
+            Command::new(Key::NONE, VariableDocumentIntent::Update, document)
+        }
         Input::Message(name, time_to_live) => {
             let message = values::Message {
                 name: (*name).to_owned(),
@@ -380,7 +443,12 @@ fn send(harness: &mut Harness, (input, n): &(Input, i64)) -> Option<u64> {
 fn work(harness: &mut Harness, inputs: &Inputs) -> Vec<(Input, i64)> {
     let mut inputs = inputs.to_vec();
     inputs.retain(|it| {
+        let before = harness.trace().len();
         let answer = send(harness, it).map(|request| harness.responses.get(&request));
+        if matches!(it.0, Input::Signal | Input::Ready(..)) && harness.trace().len() == before {
+            // Nothing waits for it, so it has no place among the messages.
+            return false;
+        }
         // The answer may wait for listeners.
         !matches!(
             (answer, &it.0),
