@@ -58,7 +58,7 @@ async def create(client, orders, stop):
                 continue
             in_doubt.add(order)
         except UnknownGrpcStatusCodeError as error:
-            if error.grpc_error.code() != grpc.StatusCode.ABORTED:
+            if error.grpc_error.code() not in (grpc.StatusCode.ABORTED, grpc.StatusCode.UNKNOWN):
                 raise
             in_doubt.add(order)
         order = next(orders)
@@ -67,6 +67,20 @@ async def create(client, orders, stop):
 async def handle(job: Job, order: int) -> dict:
     jobs[order, job.type].add((job.process_instance_key, job.key))
     return {}
+
+
+async def work(channel: grpc.aio.Channel) -> None:
+    """Starts the worker again when it ends because the proxy has cut a long poll."""
+    while True:
+        worker = ZeebeWorker(channel, max_connection_retries=-1)
+        for task in TASKS:
+            worker.task(task, timeout_ms=8000, max_running_jobs=1000)(handle)
+        try:
+            await worker.work()
+        except* UnknownGrpcStatusCodeError as group:
+            if any(error.grpc_error.code() != grpc.StatusCode.UNKNOWN for error in group.exceptions):
+                raise
+            failures["ActivateJobs", "UNKNOWN"] += 1
 
 
 def search():
@@ -123,11 +137,8 @@ async def main():
     channel = grpc.aio.insecure_channel(os.environ["ZEEBE_ADDRESS"], interceptors=[Observer()])
     # By default, pyzeebe closes its channel after ten failures in its whole life.
     client = ZeebeClient(channel, max_connection_retries=-1)
-    worker = ZeebeWorker(channel, max_connection_retries=-1)
-    for task in TASKS:
-        worker.task(task, timeout_ms=8000, max_running_jobs=1000)(handle)
     orders, stop = itertools.count(), asyncio.Event()
-    working = asyncio.create_task(worker.work())
+    working = asyncio.create_task(work(channel))
     creating = asyncio.gather(*(create(client, orders, stop) for _ in range(CREATORS)))
     while await asyncio.to_thread(sys.stdin.readline):
         for ended in filter(asyncio.Future.done, (working, creating)):
