@@ -165,8 +165,7 @@ impl Harness {
         );
         if let Some(expected) = expected {
             // The answer may wait for listeners.
-            let mut answers = outcome.responses.iter();
-            let answer = answers.find(|it| it.request.request == self.requests);
+            let answer = (outcome.responses.iter()).find(|it| it.request.request == self.requests);
             let rejection = answer.and_then(|answer| answer.result.clone().err());
             assert_eq!(rejection, expected, "a dry run has said something else");
         }
