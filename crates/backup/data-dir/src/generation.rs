@@ -211,7 +211,9 @@ impl Places {
         }
         let folder = Path::new(ASIDE).join(format!("{id}{suffix}"));
         let mut sections = Sections::read(&self.data)?;
-        let (former, mut retire) = (sections.take_generation(), abandon_restores(&folder));
+        let (mut former, mut retire) = (sections.take_generation(), abandon_restores(&folder));
+        // It is that of the former log, and would spread to the cluster that the broker joins.
+        former.fence = sections.fence.take_if(|fence| !fence.is_lifted);
         if CONTENT
             .iter()
             .chain(&[STANDBY])

@@ -174,6 +174,10 @@ impl Membership {
         self.router.local.role.standby().is_some()
     }
 
+    fn is_leaving(&self) -> bool {
+        self.router.local.leaves() || self.departure.borrow().is_some()
+    }
+
     fn has_promised(&self) -> bool {
         self.router
             .local
@@ -192,7 +196,7 @@ impl Membership {
 
     fn report(&self) -> Report {
         let (local, is_standby) = (&self.router.local, self.is_standby());
-        let is_leaving = local.leaves() || self.departure.borrow().is_some();
+        let is_leaving = self.is_leaving();
         let mut report = Report {
             is_standby,
             is_changing: is_leaving || self.has_promised() || local.fence.get().is_on(),

@@ -148,6 +148,13 @@ fn a_membership_ahead_of_the_layout_stops_no_replica() {
     assert!(trace.contains(r#"KillAll before {"operation":"PARTITION_LEAVE","brokerId":1"#));
 }
 
+/// Broker 3 is removed and keeps its volume. It is added again after a promotion and a failback.
+#[test]
+fn a_removed_broker_joins_after_its_former_cluster_was_superseded() {
+    let trace = assert_passes("--seed=799487685 --verbose --log=skep_cluster::fence=warn");
+    assert!(trace.contains("1.3  WARN skep_cluster::fence: this site is fenced"));
+}
+
 #[test]
 fn an_empty_broker_waits_for_its_late_peers() {
     assert_passes("--scenario=late-peers --seed=0 --seeds=3");

@@ -9,6 +9,7 @@ use skep_config::OnEmptyStart;
 use skep_data_dir::ownership::Ownership;
 use skep_data_dir::{Census, EmptyStart, Reset, RestoreMarker, Switch, record_fingerprint};
 use skep_recovery::in_place::{ALL_TIMEOUT, places};
+use skep_recovery::standby::sites::SUPERSEDED;
 use skep_recovery::standby::{Adoption, adopt};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, warn};
@@ -223,6 +224,11 @@ impl Membership {
         for (broker, stranger) in self.state().strangers() {
             let group: &mut Reports = situation.strangers.entry(stranger.incarnation).or_default();
             group.extend(stranger.report.clone().map(|report| (broker, report)));
+        }
+        // Nothing lifts this fence, and without data there is no work to save first. The broker
+        // may have been removed long before its former cluster was superseded.
+        if situation.is_empty() && self.router.local.fence.get() >= SUPERSEDED {
+            situation.own.is_changing = self.is_leaving() || self.has_promised();
         }
         situation
     }
