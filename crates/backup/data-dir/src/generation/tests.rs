@@ -431,6 +431,21 @@ fn concurrent_updates_of_sections_are_all_kept() {
     assert_eq!(Owner::read(&data).unwrap().unwrap().node_id, 50);
 }
 
+#[test]
+fn reset_keeps_a_fence_only_if_it_is_lifted() {
+    for is_lifted in [false, true] {
+        let fence = FenceRecord {
+            revision: 7,
+            is_lifted,
+        };
+        let (_root, places) = unpack("restored");
+        fence.write(&places.data).unwrap();
+        places.begin_empty(Reset::default()).unwrap();
+        start(&places).unwrap();
+        assert_eq!(sections(&places.data).fence, is_lifted.then_some(fence));
+    }
+}
+
 #[cfg(target_os = "linux")]
 #[test]
 fn fence_is_written_again_after_the_reserve_was_released() {
