@@ -6,7 +6,7 @@
 //! **Invariants**
 //! - A message waits for the work that had preceded it ([`turns`]), and for nothing else. So it
 //!   arrives in the evaluation that opens its subscription or ends that work.
-//! - If it has a subscription, no job, user task, timer or message overtakes it ([`precede`]).
+//! - If it has a subscription, no other work and no message overtakes it ([`precede`]).
 
 pub(crate) mod turns;
 
@@ -161,6 +161,15 @@ pub(crate) fn precede(p: &mut Processing, element: Key, id: &str) -> Result<bool
         is_any |= deliver_first(p, pending)?;
     }
     Ok(is_any)
+}
+
+/// The same for a signal or a condition, if the element instance waits for it. The caller checks
+/// afterwards whether it still does.
+pub(crate) fn precede_event(p: &mut Processing, element: Key, id: &str) -> Result<()> {
+    if inbox_of(p, element)?.is_some() && events::is_awaited(p, element, id)? {
+        precede(p, element, id)?;
+    }
+    Ok(())
 }
 
 /// The same for a client's command that ends a job or a user task. Rejects it if a message interrupts

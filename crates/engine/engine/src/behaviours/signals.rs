@@ -14,7 +14,7 @@ use skep_protocol::{
     Command, Key, RecordType, SignalIntent, SignalSubscriptionIntent as Intent, values,
 };
 
-use crate::behaviours::{events, instances, start_names, suspension};
+use crate::behaviours::{deliveries, events, instances, start_names, suspension};
 use crate::instances::ElementInstance;
 use crate::limits;
 use crate::processing::{Processing, Result};
@@ -170,6 +170,7 @@ fn trigger(
     let waits = p.existing_instance(instance)?;
     let of = waits.process_instance_key;
     if !p.banned.contains(p.txn, of)? && !suspension::is_suspended(p, of)? {
+        deliveries::precede_event(p, instance, &subscription.catch_event_id)?;
         // If the event is no longer awaited, its element instance is about to end.
         events::trigger(p, instance, &subscription.catch_event_id, &signal.variables)?;
     }

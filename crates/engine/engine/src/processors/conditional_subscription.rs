@@ -4,7 +4,7 @@ use skep_protocol::{
     Command, ConditionalSubscriptionIntent as Intent, Key, RecordValue, Rejection, values,
 };
 
-use crate::behaviours::{conditions, events};
+use crate::behaviours::{conditions, deliveries, events};
 use crate::processing::{Processing, Result};
 use crate::tables::conditional_subscriptions as subscriptions;
 use crate::tables::element_instances::ElementState;
@@ -18,6 +18,10 @@ pub(crate) fn process(p: &mut Processing, command: &Command) -> Result<()> {
         return conditions::trigger_next(p, Some(command.key), value.clone());
     }
     let owner = Key(value.element_instance_key);
+    if let Some(subscription) = subscriptions::get(p.txn, owner, command.key)? {
+        deliveries::precede_event(p, owner, &subscription.catch_event_id)?;
+    }
+    // A message may have closed it.
     let Some(subscription) = subscriptions::get(p.txn, owner, command.key)? else {
         refuse(
             p,

@@ -1,6 +1,6 @@
 //! Follows one item through the log: up to its point, and from there on.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use prost::Message;
 use skep_admin::instances::InstanceKey;
@@ -35,8 +35,14 @@ pub(super) struct Followed {
     since: Since,
     /// With the key of the record that has each.
     effects: Vec<(i64, Effect)>,
+    /// The messages that are in its inbox at the point, by key and process.
+    restored: BTreeSet<(i64, String)>,
     /// The root instance that continues its work.
     root: Key,
+}
+
+fn identity(message: &values::ProcessMessageSubscription) -> (i64, String) {
+    (message.message_key, message.bpmn_process_id.clone())
 }
 
 impl Track {
@@ -135,6 +141,7 @@ impl Track {
             past,
             since: Since::default(),
             effects: Vec::new(),
+            restored: content.inbox.iter().map(identity).collect(),
             root,
         }));
         Ok(())
@@ -165,7 +172,10 @@ impl Track {
                 .insert(it.bpmn_process_id.to_string());
         }
         followed.past.has_ended |= record.key == followed.root && is_end(record);
-        let effect = effects::of(record, is_manual);
+        // Before feature level 6, its record does not say that it was delivered again.
+        let is_counted = matches!(&record.value, RecordValue::ProcessMessageSubscription(message)
+            if followed.restored.contains(&identity(message)));
+        let effect = effects::of(record, is_manual).filter(|_| !is_counted);
         followed
             .effects
             .extend(effect.map(|effect| (record.key.0, effect)));
@@ -175,7 +185,7 @@ impl Track {
             // Work that was abandoned already is not repeated twice.
             let gone = [&earlier.abandoned, &earlier.replaced].into_iter();
             let gone = gone.flat_map(|keys| keys.jobs.iter().chain(&keys.user_tasks));
-            let gone = std::collections::BTreeSet::from_iter(gone);
+            let gone = BTreeSet::from_iter(gone);
             followed.effects.retain(|(key, _)| !gone.contains(key));
         }
     }

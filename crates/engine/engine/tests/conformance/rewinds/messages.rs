@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 use proptest::sample::Index;
 use prost::Message;
-use skep_bpmn::builder::ProcessBuilder;
+use skep_bpmn::builder::{ProcessBuilder, conditional};
 use skep_engine::tables::element_instances::ElementState;
 use skep_engine::tables::jobs::StoredJob;
 use skep_engine::tables::prefix;
@@ -16,7 +16,7 @@ use skep_state::KeyReader;
 
 use super::{Point, assert_ends_clean, before_job};
 use crate::harness::Harness;
-use crate::helpers::{created, latest, migrate, refusal, resume, suspend};
+use crate::helpers::{broadcast, created, latest, migrate, refusal, resume, suspend};
 use crate::random::blocks::{Block, block, interrupted_by_message, processes};
 use crate::random::{cases, run_to_the_end};
 
@@ -182,7 +182,7 @@ fn work_that_is_not_reached_again_holds_no_message_back() {
 }
 
 #[test]
-fn a_held_message_is_not_overtaken_by_a_newer_job_timer_or_message() {
+fn a_held_message_is_not_overtaken_by_newer_work_or_a_newer_message() {
     let process = ProcessBuilder::new("p")
         .start()
         .parallel_gateway("fork")
@@ -195,20 +195,33 @@ fn a_held_message_is_not_overtaken_by_a_newer_job_timer_or_message() {
         .end()
         .message_boundary("newer", "b", "m", "=id")
         .end()
+        .definitions(r#"<bpmn:signal id="signal" name="alarm"/>"#)
+        .boundary(
+            "alarmed",
+            "b",
+            r#"<bpmn:signalEventDefinition signalRef="signal"/>"#,
+        )
+        .end()
+        .boundary("stopped", "b", &conditional("=stop = true", ""))
+        .end()
         .message_boundary("abort", "b", "n", "=id")
         .service_task("z", "z");
-    for newer in ["b", "hour", "m"] {
-        let (mut harness, ..) = rewound(&process, &["job a", "n"]);
+    for newer in ["b", "hour", "m", "signal", "condition"] {
+        let (mut harness, instance, _) = rewound(&process, &["job a", "n"]);
         assert_eq!(harness.active(), ["p", "a", "b"]);
-        if newer == "b" {
-            // The worker must know that its result is not used.
-            let job = harness.job("b");
-            assert_eq!(
-                refusal(harness.complete(job, "{}")).0,
-                RejectionType::NotFound
-            );
-        } else {
-            give(&mut harness, newer);
+        match newer {
+            "b" => {
+                // The worker must know that its result is not used.
+                let job = harness.job("b");
+                let (refusal, _) = refusal(harness.complete(job, "{}"));
+                assert_eq!(refusal, RejectionType::NotFound);
+            }
+            "signal" => _ = broadcast(&mut harness, "alarm", "{}").unwrap(),
+            "condition" => {
+                let stop = r#"{"stop":true}"#;
+                harness.set_variables(instance, stop, false).unwrap();
+            }
+            _ => give(&mut harness, newer),
         }
         assert_eq!(harness.active(), ["p", "a", "z"], "{newer}");
     }
