@@ -91,7 +91,7 @@ pub use point::RestorePoint;
 pub use restore::check::verify_state;
 pub use restore::index::restore_index;
 pub use restore::local::LocalChunks;
-pub use restore::look::{Look, SortedPairs};
+pub use restore::look::Look;
 pub use restore::partition::{
     Progress, RestorableBackup, RestoreOptions, RestoreSink, SinkError, find_restorable,
     restore_partition,

@@ -87,7 +87,7 @@ impl AsRef<[u8]> for TableKey {
 }
 
 /// The first possible key after all keys with this prefix; `None` if there is none.
-fn prefix_end(prefix: &[u8]) -> Option<KeyBytes> {
+pub fn prefix_end(prefix: &[u8]) -> Option<KeyBytes> {
     let last = prefix.iter().rposition(|&byte| byte != 0xff)?;
     let mut end = KeyBytes::from(&prefix[..last]);
     end.extend(&[prefix[last] + 1]);

@@ -26,7 +26,7 @@ mod store;
 mod transaction;
 
 pub use error::StateError;
-pub use key::{KeyReader, TableKey};
+pub use key::{KeyReader, TableKey, prefix_end};
 pub use key_bytes::KeyBytes;
 pub use layer::{ENTRY_OVERHEAD, Layer, Op};
 #[cfg(any(test, feature = "testkit"))]

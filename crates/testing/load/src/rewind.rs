@@ -1,5 +1,6 @@
 //! A rewind beside many waiting instances and other work.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
 
@@ -96,29 +97,28 @@ async fn post(rest: &Rest, path: &str, body: &Value) -> Result<Value, Failure> {
     )
 }
 
-/// Completes the first job of these instances with a wrong result.
+/// Completes the first job of these instances with a wrong result, in a scattered order.
 async fn touch(rest: &Rest, instances: &[i64]) -> Result<(), Failure> {
+    let mut jobs = Vec::new();
     for instances in instances.chunks(1_000) {
         let keys = Vec::from_iter(instances.iter().map(i64::to_string));
         let query =
             json!({"filter": {"processInstanceKey": {"$in": keys}}, "page": {"limit": keys.len()}});
         let found = post(rest, "/jobs/search", &query).await?;
-        let jobs = found["items"].as_array().into_iter().flatten();
-        let completions = jobs.map(async |job| {
-            let path = format!(
-                "/jobs/{}/completion",
-                job["jobKey"].as_str().unwrap_or_default()
-            );
-            post(rest, &path, &json!({"variables": {"price": -1}}))
-                .await
-                .map(drop)
-        });
-        stream::iter(completions)
-            .buffer_unordered(IN_FLIGHT)
-            .try_collect::<()>()
-            .await?;
+        let found = found["items"].as_array().into_iter().flatten();
+        jobs.extend(found.filter_map(|job| job["jobKey"].as_str().map(str::to_owned)));
     }
-    Ok(())
+    jobs.sort_by_cached_key(|key| BuildHasherDefault::<DefaultHasher>::new().hash_one(key));
+    let completions = jobs.iter().map(async |job| {
+        let path = format!("/jobs/{job}/completion");
+        post(rest, &path, &json!({"variables": {"price": -1}}))
+            .await
+            .map(drop)
+    });
+    stream::iter(completions)
+        .buffer_unordered(IN_FLIGHT)
+        .try_collect()
+        .await
 }
 
 async fn rewind(rest: &Rest, expected: usize) -> Result<Duration, Failure> {

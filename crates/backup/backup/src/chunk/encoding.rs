@@ -4,6 +4,8 @@
 //! pair: three LEB128 numbers (bytes shared with the previous key, further key bytes, value bytes), the further key
 //! bytes, the value. The shared part is always the longest possible, so that equal pairs encode equally.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 
 use super::{ChunkHash, ChunkInfo};
@@ -159,16 +161,52 @@ impl PairRun {
         })
     }
 
+    fn key(&self, number: usize) -> &[u8] {
+        let begin = number
+            .checked_sub(1)
+            .map_or(0, |before| self.spans[before].0);
+        &self.keys[begin as usize..self.spans[number].0 as usize]
+    }
+
+    fn value(&self, number: usize) -> Range<usize> {
+        let (_, start, end) = self.spans[number];
+        start as usize..end as usize
+    }
+
     /// The first key and the last.
     pub fn ends(&self) -> (Option<&[u8]>, Option<&[u8]>) {
-        let key = |number: usize| {
-            let begin = number
-                .checked_sub(1)
-                .map_or(0, |before| self.spans[before].0);
-            &self.keys[begin as usize..self.spans[number].0 as usize]
-        };
         let last = self.spans.len().checked_sub(1);
-        (last.map(|_| key(0)), last.map(key))
+        (last.map(|_| self.key(0)), last.map(|last| self.key(last)))
+    }
+
+    /// The number of the first pair whose key is not below `key`.
+    fn place(&self, key: &[u8]) -> usize {
+        let (mut from, mut to) = (0, self.len());
+        while from < to {
+            let middle = usize::midpoint(from, to);
+            match self.key(middle) < key {
+                true => from = middle + 1,
+                false => to = middle,
+            }
+        }
+        from
+    }
+
+    /// The value of a key.
+    pub fn get(&self, key: &[u8]) -> Option<Bytes> {
+        let place = self.place(key);
+        (place < self.len() && self.key(place) == key).then(|| self.raw.slice(self.value(place)))
+    }
+
+    /// The pairs from `key` on.
+    pub fn from(&self, key: &[u8]) -> impl Iterator<Item = (&[u8], &[u8])> {
+        (self.place(key)..self.len())
+            .map(|number| (self.key(number), &self.raw[self.value(number)]))
+    }
+
+    /// Bytes in memory.
+    pub(crate) fn memory(&self) -> usize {
+        self.raw.len() + self.keys.len() + size_of_val(&*self.spans)
     }
 
     /// An empty run, which marks the end of a content; no chunk is empty.

@@ -79,6 +79,8 @@ fn read_from(
             }
             replay.wanted.insert(key);
         }
+        let (wanted, limits) = (replay.wanted.iter().copied(), &run.restorer.limits);
+        (replay.state).prefetch(run.reader, wanted, limits.content_bytes)?;
         match replay.follow(run, point, manifest, deadline)? {
             Some(reason) => replay.refuse_rest(run, &reason)?,
             None => unarchived.append(&mut replay.wanted),

@@ -5,6 +5,7 @@
 //! - Reads block their thread, because the engine's tables are synchronous. They must not run on a
 //!   worker thread of the runtime.
 
+mod excerpt;
 mod lineage;
 mod state;
 

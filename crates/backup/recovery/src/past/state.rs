@@ -5,14 +5,16 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
+use skep_backup::chunk::PairRun;
 use skep_backup::journal::{Moment, NextBatches, read_journal};
-use skep_backup::{Look, PartitionManifest, RestoreError, RetryPolicy, SinkError, SortedPairs};
-use skep_engine::past::Changes;
+use skep_backup::{Look, PartitionManifest, RestoreError, RetryPolicy, SinkError};
+use skep_engine::past::{Changes, Sweep};
 use skep_governor::Kind;
-use skep_protocol::{Batch, PartitionId};
+use skep_protocol::{Batch, Key, PartitionId};
 use skep_state::{KeyRange, Read, StateError, Visit, Visitor};
 use tokio::runtime::Handle;
 
+use super::excerpt::{Excerpt, Recorder};
 use super::{PastError, Point, Reader, decode};
 
 /// The state of a partition.
@@ -24,23 +26,30 @@ pub(crate) struct PastState {
 }
 
 struct Backup {
+    chunks: Chunks,
+    excerpt: Excerpt,
+}
+
+struct Chunks {
     look: Look,
     runtime: Handle,
 }
 
 impl Backup {
     fn new(reader: &Reader, manifest: &PartitionManifest) -> Backup {
+        let store = Arc::clone(&reader.store);
         Backup {
-            look: Look::new(
-                Arc::clone(&reader.store),
-                manifest.clone(),
-                RetryPolicy::default(),
-            ),
-            runtime: reader.runtime.clone(),
+            chunks: Chunks {
+                look: Look::new(store, manifest.clone(), RetryPolicy::default()),
+                runtime: reader.runtime.clone(),
+            },
+            excerpt: Excerpt::default(),
         }
     }
+}
 
-    fn chunk(&self, number: usize) -> Result<Option<Arc<SortedPairs>>, StateError> {
+impl Chunks {
+    fn chunk(&self, number: usize) -> Result<Option<Arc<PairRun>>, StateError> {
         let chunk = self.runtime.block_on(self.look.chunk(number));
         chunk.map_err(|error| StateError::Io {
             action: "read the backup".to_owned(),
@@ -60,7 +69,7 @@ impl PastState {
     }
 
     pub fn manifest(&self) -> &PartitionManifest {
-        self.backup.look.manifest()
+        self.backup.chunks.look.manifest()
     }
 
     pub fn partition(&self) -> PartitionId {
@@ -75,6 +84,22 @@ impl PastState {
     /// Frees the cached chunks, so that only one partition at a time has many.
     pub fn drop_cache(&mut self, reader: &Reader) {
         self.backup = Backup::new(reader, self.manifest());
+    }
+
+    /// Fetches what the backup has of some instances, which are read later in any order.
+    pub fn prefetch(
+        &mut self,
+        reader: &Reader,
+        instances: impl IntoIterator<Item = Key>,
+        bytes_max: usize,
+    ) -> Result<(), PastError> {
+        let recorder = Recorder::new(&self.backup.chunks, bytes_max);
+        let mut sweep = Sweep::new(instances);
+        while !recorder.is_full() && sweep.read_next(&recorder)? {
+            reader.pace()?;
+        }
+        self.backup.excerpt = recorder.finish();
+        Ok(())
     }
 
     /// Applies the log archive from the backup to a moment.
@@ -169,6 +194,16 @@ impl Read for PastState {
 }
 
 impl Read for Backup {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StateError> {
+        self.excerpt.get(&self.chunks, key)
+    }
+
+    fn scan(&self, range: KeyRange<'_>, visit: &mut Visitor<'_>) -> Result<(), StateError> {
+        self.excerpt.scan(&self.chunks, range, visit)
+    }
+}
+
+impl Read for Chunks {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StateError> {
         let chunk = self.chunk(self.look.place(key))?;
         Ok(chunk.and_then(|chunk| chunk.get(key)))

@@ -23,7 +23,7 @@ pub use find::{
     Found, Standing, buffered_message, called_tree, definition, definitions, find, instances_of,
     is_assigned, standing, variable,
 };
-pub use read::{PastError, Underway};
+pub use read::{PastError, Sweep, Underway};
 pub use since::{PastRewind, Since, Work};
 
 use crate::tables::element_instances::StoredElementInstance;

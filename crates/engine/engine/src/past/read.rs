@@ -153,14 +153,7 @@ impl PastInstance {
             if bytes > PAST_INSTANCE_BYTES_MAX {
                 return Err(PastError::TooLarge);
             }
-            to_read.extend(element_instances::children(
-                state,
-                key,
-                Key(-1),
-                usize::MAX,
-            )?);
-            let called = element.instance.called_process_instance_key;
-            to_read.extend((called > 0).then_some(Key(called)));
+            to_read.extend(inner(state, &element)?);
             past.elements.push(element);
         }
         past.elements.sort_by_key(|element| element.key);
@@ -308,6 +301,43 @@ impl PastInstance {
         let top = self.elements.first();
         Key(top.map_or(-1, |top| top.key))
     }
+}
+
+/// Reads the same pairs as [`PastInstance::read`] for many instances, by ascending keys of their
+/// elements. So it passes each table once.
+pub struct Sweep(BTreeSet<Key>);
+
+impl Sweep {
+    /// Begins with process instances, which need not exist.
+    pub fn new(instances: impl IntoIterator<Item = Key>) -> Sweep {
+        Sweep(instances.into_iter().collect())
+    }
+
+    /// Reads the next element instance. Returns whether there was one.
+    ///
+    /// # Errors
+    /// If the state cannot be read.
+    pub fn read_next(&mut self, state: &dyn Read) -> Result<bool, StateError> {
+        let Some(key) = self.0.pop_first() else {
+            return Ok(false);
+        };
+        if element_instances::get(state, key)?.is_some() {
+            let element = element(state, key)?;
+            if element.instance.flow_scope_key < 0 {
+                Underway::default().add_suspended(state, key)?;
+            }
+            self.0.extend(inner(state, &element)?);
+        }
+        Ok(true)
+    }
+}
+
+/// What an element instance contains or has called.
+fn inner(state: &dyn Read, element: &PastElement) -> Result<Vec<Key>, StateError> {
+    let mut found = element_instances::children(state, Key(element.key), Key(-1), usize::MAX)?;
+    let called = element.instance.called_process_instance_key;
+    found.extend((called > 0).then_some(Key(called)));
+    Ok(found)
 }
 
 /// An element instance with everything that belongs to it. It exists.

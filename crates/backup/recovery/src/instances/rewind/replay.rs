@@ -156,6 +156,18 @@ impl Replay<'_> {
         })
     }
 
+    /// The state in a base backup, prepared for the points until a time.
+    fn base_state(&self, base: &PartitionManifest, end: i64) -> Result<PastState, PastError> {
+        let limits = &self.restorer.limits;
+        let mut state = PastState::new(self.reader, base, limits.change_bytes);
+        let is_ahead =
+            |it: &&Track| matches!(it.phase, Phase::BeforePoint) && it.item.cause_time <= end;
+        let ahead = self.tracks.iter().filter(is_ahead);
+        let keys = ahead.map(|it| Key(it.item.item_key));
+        state.prefetch(self.reader, keys, limits.content_bytes)?;
+        Ok(state)
+    }
+
     /// Reads from a base backup to the next one, or to the end. Returns the gap that prevents it.
     fn follow(
         &mut self,
@@ -168,7 +180,7 @@ impl Replay<'_> {
         let last = next.map_or(i64::MAX, |next| {
             next.identity.checkpoint_position.cast_signed()
         });
-        let state = PastState::new(reader, base, self.restorer.limits.change_bytes);
+        let state = self.base_state(base, end)?;
         (self.state, self.time) = (Some((state, replayer(config, point, base))), time_of(base));
         let (mut archive, mut waits_since) = (reader.archive(point, base), None);
         let wait = archive_deadline(config).saturating_duration_since(Instant::now());

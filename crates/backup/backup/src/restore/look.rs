@@ -7,8 +7,6 @@
 //! - Every chunk is checked as in a restore before anybody sees its pairs.
 //! - The chunks kept have at most [`LOOK_BYTES_MAX`] bytes, or are a single one.
 
-mod pairs;
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -16,7 +14,7 @@ use antidote::Mutex;
 use futures::future::try_join_all;
 use skep_blob::BlobRef;
 
-pub use self::pairs::SortedPairs;
+use crate::chunk::PairRun;
 use crate::format::manifest::PartitionManifest;
 use crate::inventory::fetch::{FetchError, fetch_chunk};
 use crate::limits::{LOOK_AHEAD, LOOK_BYTES_MAX};
@@ -36,14 +34,14 @@ pub struct Look {
 /// Chunks in memory, the one used last at the end.
 #[derive(Debug, Default)]
 struct Kept {
-    chunks: Vec<(usize, Arc<SortedPairs>)>,
+    chunks: Vec<(usize, Arc<PairRun>)>,
     bytes: usize,
     /// The chunk that was wanted last: a scan wants the next one.
     wanted: Option<usize>,
 }
 
 impl Kept {
-    fn get(&mut self, number: usize) -> Option<Arc<SortedPairs>> {
+    fn get(&mut self, number: usize) -> Option<Arc<PairRun>> {
         let place = self.chunks.iter().position(|(kept, _)| *kept == number)?;
         let chunk = self.chunks.remove(place);
         let pairs = Arc::clone(&chunk.1);
@@ -51,15 +49,15 @@ impl Kept {
         Some(pairs)
     }
 
-    fn add(&mut self, number: usize, pairs: Arc<SortedPairs>) {
+    fn add(&mut self, number: usize, pairs: Arc<PairRun>) {
         if self.get(number).is_some() {
             return;
         }
-        self.bytes += pairs.bytes();
+        self.bytes += pairs.memory();
         self.chunks.push((number, pairs));
         while self.bytes > LOOK_BYTES_MAX && self.chunks.len() > 1 {
             let (_, oldest) = self.chunks.remove(0);
-            self.bytes -= oldest.bytes();
+            self.bytes -= oldest.memory();
         }
     }
 }
@@ -108,7 +106,7 @@ impl Look {
     ///
     /// # Errors
     /// If the chunk is missing or damaged, or the store does not answer.
-    pub async fn chunk(&self, number: usize) -> Result<Option<Arc<SortedPairs>>, RestoreError> {
+    pub async fn chunk(&self, number: usize) -> Result<Option<Arc<PairRun>>, RestoreError> {
         if number >= self.chunks() {
             return Ok(None);
         }
@@ -142,7 +140,7 @@ impl Look {
         self.kept.lock()
     }
 
-    async fn fetch(&self, number: usize) -> Result<Arc<SortedPairs>, RestoreError> {
+    async fn fetch(&self, number: usize) -> Result<Arc<PairRun>, RestoreError> {
         let chunk = &self.manifest.chunks[number];
         let next = self.manifest.chunks.get(number + 1);
         let next = next.map(|next| next.info.first_key.clone());
@@ -155,9 +153,8 @@ impl Look {
                 kind,
             },
         })?;
-        let pairs = SortedPairs::of(run.iter());
         self.bytes_read
             .fetch_add(chunk.info.raw_bytes, Ordering::Relaxed);
-        Ok(Arc::new(pairs))
+        Ok(Arc::new(run))
     }
 }
