@@ -158,6 +158,7 @@ struct State {
     disk: DiskSpace,
     is_paused: bool,
     is_closed: bool,
+    is_cpu_saturated: bool,
     stats: AdmissionStats,
 }
 
@@ -175,6 +176,7 @@ impl Admission {
                 disk: DiskSpace::Enough,
                 is_paused: false,
                 is_closed: false,
+                is_cpu_saturated: false,
                 stats: AdmissionStats::default(),
             }),
         }
@@ -414,9 +416,14 @@ impl Admission {
 
     /// Reports whether the CPUs are saturated, and how many leaders share them, a few times a second.
     pub fn observe_cpu(&self, is_saturated: bool, leaders: usize) {
-        self.state()
-            .queues
-            .observe_cpu(is_saturated, leaders.max(1) as u32);
+        let mut state = self.state();
+        state.is_cpu_saturated = is_saturated;
+        (state.queues).observe_cpu(is_saturated, leaders.max(1) as u32);
+    }
+
+    /// Whether the CPUs were saturated at the last report.
+    pub fn is_cpu_saturated(&self) -> bool {
+        self.state().is_cpu_saturated
     }
 
     /// Number of waiting commands.

@@ -19,7 +19,7 @@ use skep_protocol::{
 };
 use skep_recovery::instances::Restorer;
 use skep_recovery::instances::rewind::{Past, Portion, Request, Unchanged, Until};
-use tokio::time::Instant;
+use tokio::time::{Instant, MissedTickBehavior, interval};
 use tracing::warn;
 
 pub use self::preview::preview;
@@ -28,6 +28,9 @@ use crate::partition::Partition;
 
 /// Items that one pass over the log archive reads at most.
 const PORTION_ITEMS: usize = 20_000;
+/// The time between two items while clients saturate the CPUs. An item costs about as much as a short
+/// instance, so it would otherwise take a quarter of a small cluster.
+const PACE: Duration = Duration::from_millis(14);
 /// How long the backup store may fail before the items do.
 const STORE_PATIENCE: Duration = Duration::from_secs(10 * 60);
 
@@ -116,7 +119,12 @@ async fn execute(
             }
         };
         *failing_since = None;
+        let mut pace = interval(PACE);
+        pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
         for (item, past) in &portion.items {
+            if replica.inbox.admission.is_cpu_saturated() {
+                pace.tick().await;
+            }
             let send = |past| {
                 let value = BatchOperationExecution {
                     past,
