@@ -7,9 +7,10 @@ suites="lints disks postgresql opensearch kafka seaweedfs s3 emulators haproxy n
 campaign_only="role_changes_survive_a_fault_at_each_write"
 campaign_only+=" real_server_shows_losses_and_nothing_else"
 campaign_only+=" kafka_and_webhook_agree_with_files_after_faults"
-campaign_only+=" clusters_grow_shrink_and_are_repaired large_clusters_work"
+campaign_only+=" clusters_grow_shrink_and_are_repaired large_clusters_work clusters_make_progress_despite"
+campaign_only+=" invariants_hold_with_partial_views_and_three_incidents"
 # Searches among many seeds, for a planted bug or for one schedule.
-campaign_only+=" planted_bugs_of_ a_slow_leader_that_stays_is_found"
+campaign_only+=" planted_bugs_of_ a_slow_leader_that_stays_is_found is_noticed_with_the_real_consensus"
 campaign_only+=" new_voters_report_no_empty_start returning_broker_does_not_take_its_cluster_for_a_clone"
 # What the default filter of .config/nextest.toml excludes.
 not_tests="write_until_killed write_with_a_limit write_the_golden_store"
