@@ -1,6 +1,6 @@
 //! What a rewind takes back: the work of an instance since its point.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use prost::Message;
 use skep_protocol::values::{self, BpmnElementType, BpmnEventType, PathKeys};
@@ -47,6 +47,10 @@ pub struct Since {
     /// Its work, in the order in which that has ended.
     #[prost(message, repeated, tag = "6")]
     pub work: Vec<Work>,
+    /// For each element id that migrations have changed, the id at the point. Work and messages are
+    /// listed under that.
+    #[prost(btree_map = "string, string", tag = "7")]
+    pub former_ids: BTreeMap<String, String>,
 }
 
 /// A job or user task that was done, or the event of a timer, a signal or a condition.
@@ -98,11 +102,11 @@ impl Work {
 impl Since {
     /// Notes a record of the instance. Returns whether that changes anything.
     pub fn observe(&mut self, record: &Record) -> bool {
-        let (path, messages) = (&mut self.path, self.messages.len() as u64);
+        let messages = self.messages.len() as u64;
         if let Some(element_id) = Work::ended_by(record) {
             self.work.push(Work {
                 key: record.key.0,
-                element_id: element_id.to_owned(),
+                element_id: self.former_id(element_id),
                 messages,
             });
             return true;
@@ -118,8 +122,20 @@ impl Since {
                         let earlier = self.work.partition_point(|it| it.messages < messages);
                         self.work.truncate(earlier);
                     }
-                    false => self.messages.push(message.clone()),
+                    false => self.add_message(message.clone()),
                 }
+                return true;
+            }
+            (_, RecordValue::ProcessInstanceMigration(migration)) => {
+                let mapped = migration.mapping_instructions.iter();
+                let ids = mapped.map(|it| {
+                    (
+                        it.target_element_id.clone(),
+                        self.former_id(&it.source_element_id),
+                    )
+                });
+                self.former_ids.extend(Vec::from_iter(ids));
+                self.former_ids.retain(|id, former| id != former);
                 return true;
             }
             (_, RecordValue::ProcessInstanceRewind(rewind)) => {
@@ -138,25 +154,40 @@ impl Since {
             (
                 Intent::ProcessInstance(ProcessInstanceIntent::ElementActivating),
                 RecordValue::ProcessInstance(value),
-            ) if value.element_type() != BpmnElementType::Process => &mut path.elements,
+            ) if value.element_type() != BpmnElementType::Process => &mut self.path.elements,
             (Intent::ProcessInstance(ProcessInstanceIntent::SequenceFlowTaken), _) => {
-                &mut path.flows
+                &mut self.path.flows
             }
-            (Intent::Job(JobIntent::Created), _) => &mut path.jobs,
-            (Intent::UserTask(UserTaskIntent::Creating), _) => &mut path.user_tasks,
+            (Intent::Job(JobIntent::Created), _) => &mut self.path.jobs,
+            (Intent::UserTask(UserTaskIntent::Creating), _) => &mut self.path.user_tasks,
             _ => return false,
         };
         keys.push(record.key.0);
         true
     }
 
+    fn former_id(&self, id: &str) -> String {
+        self.former_ids
+            .get(id)
+            .map_or(id, String::as_str)
+            .to_owned()
+    }
+
+    fn add_message(&mut self, mut message: values::ProcessMessageSubscription) {
+        message.element_id = self.former_id(&message.element_id);
+        self.messages.push(message);
+    }
+
     /// Adds work that may overlap with this one.
-    pub(crate) fn absorb(&mut self, mut other: Since) {
+    pub(crate) fn absorb(&mut self, other: Since) {
         let known: BTreeSet<i64> = self.work.iter().map(|it| it.key).collect();
-        let new = other.work.into_iter().filter(|it| !known.contains(&it.key));
-        self.work
-            .extend(new.map(|it| it.after(self.messages.len())));
-        self.messages.append(&mut other.messages);
+        for mut work in other.work.into_iter().filter(|it| !known.contains(&it.key)) {
+            work.element_id = self.former_id(&work.element_id);
+            self.work.push(work.after(self.messages.len()));
+        }
+        for message in other.messages {
+            self.add_message(message);
+        }
         self.is_incomplete |= other.is_incomplete;
         unite(&mut self.path, &other.path);
         unite(&mut self.marked, &other.marked);

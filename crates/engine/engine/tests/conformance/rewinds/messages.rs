@@ -316,9 +316,8 @@ fn a_message_for_a_caller_and_a_called_instance_reaches_both() {
     assert_eq!(harness.active(), ["p", "z", "x"]);
 }
 
-#[test]
-fn a_migration_that_renames_elements_keeps_a_message_held() {
-    let (mut harness, instance, _) = rewound(&two_jobs(), &["job a", "m", "job b", "n"]);
+/// Migrates an instance of [`two_jobs`] to a version with other ids.
+fn rename_jobs(harness: &mut Harness, instance: Key) {
     let renamed = interruptible(|it| {
         it.service_task("a2", "a")
             .message_catch("m1", "m", "=id")
@@ -332,8 +331,29 @@ fn a_migration_that_renames_elements_keeps_a_message_held() {
         ("a", "a2"),
         ("b", "b2"),
     ];
-    let target = latest(&harness);
-    migrate(&mut harness, instance, target, &mapping).unwrap();
+    let target = latest(harness);
+    migrate(harness, instance, target, &mapping).unwrap();
+}
+
+#[test]
+fn a_message_waits_for_work_that_had_another_id_after_a_migration() {
+    let (mut harness, instance) = created(&two_jobs(), r#"{"id":"k"}"#);
+    let point = Point::now(&harness, instance);
+    rename_jobs(&mut harness, instance);
+    for input in ["job a", "m", "job b", "n"] {
+        give(&mut harness, input);
+    }
+    point.rewind(&mut harness, before_job("a"));
+    give(&mut harness, "job a");
+    assert_eq!(harness.active(), ["p", "scope", "b"]);
+    give(&mut harness, "job b");
+    assert_eq!(harness.active(), ["p", "z"]);
+}
+
+#[test]
+fn a_migration_that_renames_elements_keeps_a_message_held() {
+    let (mut harness, instance, _) = rewound(&two_jobs(), &["job a", "m", "job b", "n"]);
+    rename_jobs(&mut harness, instance);
     give(&mut harness, "job a");
     assert_eq!(harness.active(), ["p", "scope", "b2"]);
     give(&mut harness, "job b");
