@@ -119,24 +119,34 @@ async fn execute(
             }
         };
         *failing_since = None;
-        let mut pace = interval(PACE);
-        pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        for (item, past) in &portion.items {
-            if replica.inbox.admission.is_cpu_saturated() {
-                pace.tick().await;
-            }
-            let send = |past| {
-                let value = BatchOperationExecution {
-                    past,
-                    ..BatchOperationExecution::default()
-                };
-                send(partition, command(operation, item, value))
+        send_portion(partition, replica, (operation, creation), &portion).await?;
+    }
+}
+
+async fn send_portion(
+    partition: &OfPartition<'_>,
+    replica: &Partition,
+    (operation, creation): (Key, &BatchOperationCreation),
+    portion: &Portion,
+) -> Result<(), Over> {
+    let mut pace = interval(PACE);
+    pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    for (item, past) in &portion.items {
+        if replica.inbox.admission.is_cpu_saturated() {
+            pace.tick().await;
+        }
+        let send = |past| {
+            let value = BatchOperationExecution {
+                past,
+                ..BatchOperationExecution::default()
             };
-            if let Err(unchanged) = rewind((creation, &portion), (item, past), send).await? {
-                leave(partition, operation, item, unchanged).await?;
-            }
+            send(partition, command(operation, item, value))
+        };
+        if let Err(unchanged) = rewind((creation, portion), (item, past), send).await? {
+            leave(partition, operation, item, unchanged).await?;
         }
     }
+    Ok(())
 }
 
 /// Gives `send` the past state of an item, for its rewind or for a dry run.

@@ -5,6 +5,7 @@
 //! and the restore. A shared OpenSearch is only disconnected, whereas the test's own is killed.
 
 #[path = "../../../../../../engine/engine/tests/conformance/random/blocks.rs"]
+#[allow(dead_code, reason = "the engine's tests use the rest")]
 mod blocks;
 mod documents;
 mod pushed;
