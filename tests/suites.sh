@@ -12,6 +12,8 @@ campaign_only+=" invariants_hold_with_partial_views_and_three_incidents"
 # Searches among many seeds, for a planted bug or for one schedule.
 campaign_only+=" planted_bugs_of_ a_slow_leader_that_stays_is_found is_noticed_with_the_real_consensus"
 campaign_only+=" new_voters_report_no_empty_start returning_broker_does_not_take_its_cluster_for_a_clone"
+# The files of web/test/browser that ./test extended runs: every view, and the main jobs.
+console_tests="views story instance lists served"
 # What the default filter of .config/nextest.toml excludes.
 not_tests="write_until_killed write_with_a_limit write_the_golden_store"
 
