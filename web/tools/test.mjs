@@ -2,7 +2,8 @@
 // against the broker at SKEP_CONSOLE. Those of `access` need a broker with authorizations and
 // tenants; those of `standby` need a standby, which they promote at SKEP_MANAGEMENT; those of
 // `starter` need an empty broker, and those of `rewind` a continuous backup that has begun. Further
-// arguments choose files by a part of their names; so does SKEP_CONSOLE_TESTS for `browser`.
+// arguments choose files by a part of their names. Without them, SKEP_CONSOLE_TESTS chooses
+// among those of `browser`.
 
 import { spawnSync } from "node:child_process";
 import { mkdir, readdir } from "node:fs/promises";
@@ -13,7 +14,9 @@ import { web } from "./options.mjs";
 const [first, ...rest] = process.argv.slice(2);
 const isBrowser = ["browser", "access", "standby", "starter", "rewind"].includes(first);
 const parts = isBrowser || !first ? rest : [first, ...rest];
-if (first === "browser") parts.push(...(process.env.SKEP_CONSOLE_TESTS?.match(/\S+/g) ?? []));
+if (first === "browser" && parts.length === 0) {
+  parts.push(...(process.env.SKEP_CONSOLE_TESTS?.match(/\S+/g) ?? []));
+}
 const folder = join(web, "test", isBrowser ? first : "");
 const isChosen = (name) => parts.length === 0 || parts.some((part) => name.includes(part));
 const names = (await readdir(folder)).filter((name) => name.endsWith(".test.ts") && isChosen(name));
