@@ -228,6 +228,11 @@ impl ElementInstance {
                 .is_none_or(|event| self.process.element(event).flow_scope == Some(element))
     }
 
+    /// Whether it is the root instance to which restored messages belong.
+    pub fn has_inbox(&self) -> bool {
+        self.given.as_ref().map(|given| given.inbox) == Some(self.key.0)
+    }
+
     /// The tags of its process instance.
     pub fn tags(&self) -> Vec<String> {
         let given = self.given.as_ref();

@@ -7,7 +7,9 @@
 //! - A message waits for the work that had preceded it ([`turns`]), and for nothing else. So it
 //!   arrives in the evaluation that opens its subscription or ends that work.
 //! - If it has a subscription, no other work and no message overtakes it ([`precede`]).
+//! - One that is left when the instance completes is in the audit log ([`leftovers`]).
 
+pub(crate) mod leftovers;
 pub(crate) mod turns;
 
 use std::collections::VecDeque;
@@ -21,6 +23,8 @@ use skep_protocol::{
 
 use crate::behaviours::events::{self, Trigger};
 use crate::behaviours::{channel, messages as correlation};
+use crate::instances::ElementInstance;
+use crate::past::Work;
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::ElementState;
 use crate::tables::turns::{self as table, Held};
@@ -153,8 +157,7 @@ pub(crate) fn precede(p: &mut Processing, element: Key, id: &str) -> Result<bool
     let Some(owner) = inbox_of(p, element)? else {
         return Ok(false);
     };
-    turns::catch_up(p)?;
-    let end = table::next_work(p.txn, owner, id)?.map_or(u64::MAX, |(rank, _)| rank);
+    let end = first_after(p, owner, id)?;
     release(p, owner, end)?;
     let mut is_any = false;
     while let Some(pending) = next(p, |it| it.owner == owner && it.rank() < end) {
@@ -170,6 +173,24 @@ pub(crate) fn precede_event(p: &mut Processing, element: Key, id: &str) -> Resul
         precede(p, element, id)?;
     }
     Ok(())
+}
+
+/// The same for the completion of a scope, if that would close the subscription of such a message.
+pub(crate) fn precede_completion(p: &mut Processing, scope: &ElementInstance) -> Result<bool> {
+    if scope.given.as_ref().is_none_or(|given| given.inbox == 0)
+        || !Work::is_scope(scope.element_type())
+    {
+        return Ok(false);
+    }
+    let (owner, id) = (inbox_of(p, scope.key)?, &scope.element().id);
+    let end = first_after(p, owner.expect("it has an inbox"), id)?;
+    for (key, subscription) in subscriptions::of(p.txn, scope.key)? {
+        if subscription.state != subscriptions::CLOSING {
+            expect(p, key, &subscription)?;
+        }
+    }
+    let is_due = |it: &Pending| it.element == scope.key && (1..end).contains(&it.rank());
+    Ok(p.deliveries.pending.iter().any(is_due) && precede(p, scope.key, id)?)
 }
 
 /// The same for a client's command that ends a job or a user task. Rejects it if a message interrupts
@@ -215,6 +236,12 @@ fn is_interrupted(p: &mut Processing, element: Key) -> Result<bool> {
         inner = outer;
     }
     Ok(true)
+}
+
+/// The rank of the first message that the next work of the element `id` had preceded.
+fn first_after(p: &mut Processing, owner: Key, id: &str) -> Result<u64> {
+    turns::catch_up(p)?;
+    Ok(table::next_work(p.txn, owner, id)?.map_or(u64::MAX, |(rank, _)| rank))
 }
 
 /// Makes the subscriptions pending that were held with a message before the rank `end`.

@@ -195,6 +195,9 @@ pub(crate) fn completed_along(
 
 /// Writes ELEMENT_COMPLETED of a process instance.
 pub(crate) fn process_completed(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
+    if instance.has_inbox() {
+        super::deliveries::leftovers::audit(p, instance)?;
+    }
     end(p, instance, ProcessInstanceIntent::ElementCompleted)
 }
 
@@ -498,7 +501,7 @@ pub(crate) fn release(p: &mut Processing, instance: &ElementInstance) -> Result<
     if instance.has_awaited_result {
         crate::tables::awaited_results::delete(p.txn, instance.key);
     }
-    if instance.given.as_ref().map(|given| given.inbox) == Some(instance.key.0) {
+    if instance.has_inbox() {
         super::deliveries::clear(p, instance.key)?;
     }
     agents::instance_ended(p, instance);

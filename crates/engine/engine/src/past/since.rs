@@ -53,7 +53,8 @@ pub struct Since {
     pub former_ids: BTreeMap<String, String>,
 }
 
-/// A job or user task that was done, or the event of a timer, a signal or a condition.
+/// A job or user task that was done, the event of a timer, a signal or a condition, or the
+/// completion of a scope.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Work {
     /// Its key, or 0.
@@ -88,8 +89,26 @@ impl Work {
                 BpmnEventType::Signal | BpmnEventType::Conditional
             )
             .then_some(&it.element_id),
+            (
+                Intent::ProcessInstance(ProcessInstanceIntent::ElementCompleting),
+                RecordValue::ProcessInstance(it),
+            ) => Work::is_scope(it.element_type()).then_some(&it.element_id),
             _ => None,
         }
+    }
+
+    /// Whether such an element completes as a result of its content, without input from outside.
+    pub(crate) fn is_scope(element_type: BpmnElementType) -> bool {
+        use BpmnElementType as Type;
+        matches!(
+            element_type,
+            Type::Process
+                | Type::SubProcess
+                | Type::EventSubProcess
+                | Type::AdHocSubProcess
+                | Type::MultiInstanceBody
+                | Type::CallActivity
+        )
     }
 
     /// The same work in a list that begins with further messages.
@@ -142,7 +161,8 @@ impl Since {
                 unite(&mut self.marked, &rewind.abandoned);
                 unite(&mut self.marked, &rewind.replaced);
                 // What is about to be repeated must not count twice for the next message.
-                let marked = [&self.marked.jobs, &self.marked.user_tasks];
+                let marked = &self.marked;
+                let marked = [&marked.jobs, &marked.user_tasks, &marked.elements];
                 self.work.retain(|it| {
                     it.messages < messages
                         || marked

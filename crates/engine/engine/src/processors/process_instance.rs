@@ -3,7 +3,9 @@
 use skep_bpmn::model::ElementKind;
 use skep_protocol::{Command, Intent, Key, ProcessInstanceIntent, RecordValue, Rejection, values};
 
-use crate::behaviours::{ad_hoc, calls, incidents, joins, lifecycle, listeners, subscriptions};
+use crate::behaviours::{
+    ad_hoc, calls, deliveries, incidents, joins, lifecycle, listeners, subscriptions,
+};
 use crate::elements;
 use crate::instances::ElementInstance;
 use crate::processing::{Processing, Result};
@@ -178,12 +180,39 @@ fn complete(p: &mut Processing, command: &Command) -> Result<()> {
         return Ok(());
     }
     if instance.state == ElementState::Activated {
+        if refuse_after_event(p, command, &instance)? {
+            return Ok(());
+        }
         subscriptions::stop_waiting(p, &instance)?;
         lifecycle::completing(p, &instance);
     }
     let step = elements::complete(p, &instance);
     incidents::raise_if_stopped(p, &instance, step)?;
     Ok(())
+}
+
+/// Rejects the completion of a scope in which an event has intervened since it was scheduled. An
+/// event sub-process schedules it again when it ends.
+fn refuse_after_event(
+    p: &mut Processing,
+    command: &Command,
+    instance: &ElementInstance,
+) -> Result<bool> {
+    let has_intervened = match deliveries::precede_completion(p, instance)? {
+        true => {
+            let now = p.existing_instance(instance.key)?;
+            now.children > 0 || now.is_interrupted_from_outside()
+        }
+        false => instance.children > 0,
+    };
+    if has_intervened {
+        let reason = format!(
+            "Expected to complete element instance with key '{}', but an event has been triggered in it",
+            command.key
+        );
+        p.reject(command, Rejection::invalid_state(reason));
+    }
+    Ok(has_intervened)
 }
 
 /// Continues the step to which an execution listener belongs.

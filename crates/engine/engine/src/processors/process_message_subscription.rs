@@ -96,12 +96,14 @@ fn correlate(
     value: &values::ProcessMessageSubscription,
     found: Found,
 ) -> Result<()> {
+    let mut is_preceded = false;
     let found = match found {
         // Restored messages are older than those in the buffer.
         Some(open) if open.state != subscriptions::CLOSING => {
             let element = Key(open.element_instance_key);
             expect(p, command.key, &open)?;
-            match precede(p, element, "")? {
+            is_preceded = precede(p, element, "")?;
+            match is_preceded {
                 true => subscriptions::get(p.txn, element, command.key)?,
                 false => Some(open),
             }
@@ -135,6 +137,9 @@ fn correlate(
     match taken {
         // Queued messages must find the subscriptions that this one opens and closes.
         true => channel::defer(p, target, answer),
+        // So must this one, with those of the restored messages.
+        false if is_preceded && target == p.config.partition => p.follow_up_alone(answer),
+        false if is_preceded => channel::defer(p, target, answer),
         false => channel::send(p, target, answer)?,
     }
     if is_gone {

@@ -430,3 +430,23 @@ fn boundary_event_in_an_interrupted_scope_does_not_trigger() {
     assert!(harness.happened("p COMPLETED"));
     harness.assert_clean();
 }
+
+#[test]
+fn a_scope_waits_for_one_that_begins_after_its_last_element_has_ended() {
+    for (steps, handler_steps, messages) in (0..64).map(|it| (it % 4, it / 4 % 4, it / 16 + 1)) {
+        let tasks = |process, prefix: &str, count| {
+            (0..count).fold(process, |it: ProcessBuilder, step| {
+                it.element("task", &format!("{prefix}{step}"), "")
+            })
+        };
+        let process = ProcessBuilder::new("p").definitions(DEFINITIONS).start();
+        let handler =
+            tasks(process, "main", steps).event_sub_process("on", "on-start", MESSAGE, false);
+        let mut harness = Harness::with(&tasks(handler, "inner", handler_steps).leave().xml());
+        (0..messages).for_each(|_| harness.publish("go", "k", "{}"));
+        harness.create("p", r#"{"key":"k"}"#);
+        assert!(harness.happened("p COMPLETED"));
+        let correlated = harness.events(ProcessMessageSubscriptionIntent::Correlated);
+        assert_eq!(harness.count("on COMPLETED"), correlated.len());
+    }
+}

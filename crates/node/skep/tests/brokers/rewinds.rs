@@ -545,3 +545,56 @@ fn the_operator_of_a_tenant_rewinds_only_there() {
         1
     );
 }
+
+#[test]
+fn a_new_message_follows_a_held_one_and_an_unused_one_is_audited() {
+    let (place, port, _broker) = begin(0);
+    let process = ProcessBuilder::new("p")
+        .start()
+        .parallel_gateway("fork")
+        .service_task("price", "price")
+        .exclusive_gateway("choice")
+        .condition("=repaired = true")
+        .end()
+        .move_to("choice")
+        .default_flow()
+        .message_catch("approval", "approved", "=id")
+        .move_to("fork")
+        .message_catch("first", "paid", "=id")
+        .message_catch("second", "paid", "=id")
+        .service_task("ship", "ship");
+    std::fs::write(place.directory.path().join("p.bpmn"), process.xml()).unwrap();
+    place.skep(&["deploy", "p.bpmn"]);
+    // Some are on the partition of their messages, and some are not.
+    let ids = || (0..12).map(|it| format!("k{}", it * it));
+    for id in ids() {
+        let start = json!({"processDefinitionId": "p", "variables": {"id": id}});
+        post(port, "process-instances", &start);
+    }
+    work(port, ("price", "faulty"), 12, &json!({}));
+    let await_subscriptions = |state: &str, count: usize| {
+        eventually(|| {
+            let filter = json!({"messageSubscriptionState": state});
+            let found = search(port, "message-subscriptions", &filter).len();
+            (found == count).then_some(()).ok_or(format!("{found}"))
+        });
+    };
+    for (id, name) in ids().flat_map(|id| [(id.clone(), "paid"), (id, "approved")]) {
+        let message = json!({"name": name, "correlationKey": id, "timeToLive": 60_000});
+        post(port, "messages/publication", &message);
+    }
+    await_subscriptions("CORRELATED", 24);
+    place.skep(&["instances", "rewind", "p", "--before-job", "price", "--yes"]);
+    await_subscriptions("CREATED", 12);
+    for (id, how) in ids().zip(["publication", "publication", "correlation"].iter().cycle()) {
+        let message = json!({"name": "paid", "correlationKey": id});
+        post(port, &format!("messages/{how}"), &message);
+    }
+    work(port, ("ship", "shipper"), 12, &json!({}));
+    work(port, ("price", "sound"), 12, &json!({"repaired": true}));
+    eventually(|| {
+        let told = place.skep(&["audit", "--action", "REDELIVER_MESSAGES"]);
+        let entries = told.matches("Completed without these messages: 1 approved");
+        (entries.count() == 12).then_some(()).ok_or(told)
+    });
+}
