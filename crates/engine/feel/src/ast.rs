@@ -11,6 +11,7 @@ use crate::builtins::{Builtin, Signature};
 use crate::dialect::Dialect;
 use crate::error::ParseErrorCause;
 use crate::limits::EXPRESSION_DEPTH_MAX;
+use crate::rule_index::RuleIndex;
 use crate::value::Value;
 
 /// Index of a node in its program.
@@ -257,6 +258,7 @@ pub(crate) struct TableNode {
     pub(crate) inputs: Box<[(NodeId, Option<Tests>)]>,
     pub(crate) outputs: Box<[OutputNode]>,
     pub(crate) rules: Box<[RuleNode]>,
+    pub(crate) index: Option<RuleIndex>,
     pub(crate) hit_policy: HitPolicy,
     pub(crate) on_violation: Violation,
 }

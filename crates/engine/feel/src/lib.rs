@@ -33,6 +33,7 @@ mod number;
 mod parser;
 mod pattern;
 mod range;
+mod rule_index;
 mod tagged;
 mod temporal;
 mod value;

@@ -34,9 +34,14 @@ impl Evaluator<'_> {
             }
             inputs.push(value);
         }
-        let mut rows = Vec::new();
+        let (mut rows, mut candidates) = (Vec::new(), None);
         for (index, rule) in table.rules.iter().enumerate() {
-            if !self.rule_matches(frame, rule, &inputs)? {
+            if let Some(lookup) = table.index.as_ref().filter(|it| it.first_rule == index) {
+                candidates = lookup.candidates(&inputs);
+            }
+            self.charge(1)?;
+            let is_excluded = candidates.as_ref().is_some_and(|it| !it[index]);
+            if is_excluded || !self.rule_matches(frame, rule, &inputs)? {
                 continue;
             }
             let row = self.row(frame, table, rule)?;
@@ -64,7 +69,6 @@ impl Evaluator<'_> {
         rule: &RuleNode,
         inputs: &[Value],
     ) -> Evaluated<bool> {
-        self.charge(1)?;
         for (tests, value) in rule.tests.iter().zip(inputs) {
             if let Some(tests) = tests
                 && !self.passes(frame, value, tests)?

@@ -18,6 +18,7 @@ use crate::dialect::Dialect;
 use crate::error::ParseErrorCause;
 use crate::lexer::{Lexer, TokenKind};
 use crate::limits::SOURCE_BYTES_MAX;
+use crate::rule_index::RuleIndex;
 use crate::value::Value;
 
 type Entries<'s> = [(Arc<str>, Boxed<'s>)];
@@ -278,6 +279,7 @@ impl<'s> Parser<'s> {
         self.add(Node::Table(Box::new(TableNode {
             inputs: inputs.into_boxed_slice(),
             outputs: outputs.into_boxed_slice(),
+            index: RuleIndex::new(&self.arena, &rules, table.hit_policy),
             rules: rules.into_boxed_slice(),
             hit_policy: table.hit_policy,
             on_violation: table.on_violation,

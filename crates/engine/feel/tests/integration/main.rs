@@ -9,4 +9,5 @@ mod mappings;
 mod patterns;
 mod robustness;
 mod round_trip;
+mod rule_index;
 mod zeebe;
