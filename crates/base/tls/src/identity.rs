@@ -6,8 +6,8 @@ use std::sync::Arc;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, pem};
-use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::ClientCertVerifier;
+use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use thiserror::Error;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
@@ -15,6 +15,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 use crate::crypto_provider;
 use crate::current::Current;
 use crate::expiry::expires_at;
+use crate::provider::ticketer;
 
 /// The files of a server, or of a node, which is both server and client.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -140,6 +141,12 @@ impl Acceptor {
         };
         let mut config = builder.with_single_cert(chain, secret).map_err(unusable)?;
         config.alpn_protocols = protocol.names();
+        match identity.client_authorities {
+            // A resumed session would outlive the client's certificate.
+            Some(_) => config.session_storage = Arc::new(NoServerSessionStorage {}),
+            // The clients keep the sessions, so any number of them can resume one.
+            None => config.ticketer = ticketer().map_err(unusable)?,
+        }
         Ok(TlsAcceptor::from(Arc::new(config)))
     }
 }

@@ -354,3 +354,28 @@ async fn renewed_node_certificates_apply_in_both_directions() {
     connector.renew().unwrap();
     assert_eq!(talk().await, [None, None]);
 }
+
+#[tokio::test]
+async fn only_a_client_without_a_certificate_resumes_its_session() {
+    let (directory, ours) = (tempfile::tempdir().unwrap(), authority());
+    for (clients, expected) in [
+        (None, rustls::HandshakeKind::Resumed),
+        (Some(&ours), rustls::HandshakeKind::Full),
+    ] {
+        let identity = identity(directory.path(), &ours, clients);
+        let acceptor = Acceptor::open(&identity, Protocol::Http1).unwrap();
+        let (listener, address) = listening(Some(acceptor)).await;
+        tokio::spawn(shout(listener));
+        let client = || connector(&ours, Some(signed(&ours)));
+        let first = client();
+        asked(&first, address).await.unwrap();
+        // More sessions than a server's cache would hold.
+        for _ in 0..200 {
+            asked(&client(), address).await.unwrap();
+        }
+        let stream = TcpStream::connect(address).await.unwrap();
+        let name = ServerName::try_from("localhost").unwrap();
+        let stream = first.connect(name, stream).await.unwrap();
+        assert_eq!(stream.get_ref().1.handshake_kind(), Some(expected));
+    }
+}
