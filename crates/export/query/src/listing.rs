@@ -71,7 +71,40 @@ impl ListRequest {
 
     /// The JSON of the page. Rows with equal sort values stay in the order in which they are given.
     pub fn page(&self, rows: Vec<Map<String, Json>>) -> Result<String, RequestError> {
-        let total = rows.len() as u64;
+        self.page_among(rows.len() as u64, rows)
+    }
+
+    /// The same for items with unique ids, if the request has no filter, and only [`Self::then_by`]
+    /// orders it. Rows are then made for the items of the page alone.
+    pub fn page_by_id<T>(
+        &self,
+        items: impl Iterator<Item = T>,
+        id: impl Fn(&T) -> &str,
+        row: impl Fn(T) -> Option<Map<String, Json>>,
+    ) -> Result<Option<String>, RequestError> {
+        let after = match &self.order.paging {
+            _ if !self.filter.is_empty() || !self.is_unique || self.order.sort.len() > 1 => {
+                return Ok(None);
+            }
+            Paging::First => None,
+            Paging::After(cursor) => match self.order.place(cursor)?.swap_remove(0) {
+                Value::Text(id) => Some(id),
+                _ => return Ok(None),
+            },
+            Paging::From(_) | Paging::Before(_) => return Ok(None),
+        };
+        let mut items = Vec::from_iter(items);
+        let (total, limit) = (items.len() as u64, self.order.limit as usize);
+        items.retain(|it| after.as_deref().is_none_or(|after| id(it) > after));
+        if limit < items.len() {
+            items.select_nth_unstable_by(limit, |a, b| id(a).cmp(id(b)));
+            items.truncate(limit);
+        }
+        let rows = items.into_iter().filter_map(row).collect();
+        self.page_among(total, rows).map(Some)
+    }
+
+    fn page_among(&self, total: u64, rows: Vec<Map<String, Json>>) -> Result<String, RequestError> {
         let order = &self.order;
         let item = |(index, row): (usize, Map<String, Json>)| {
             let index = if self.is_unique { 0 } else { index };
@@ -147,6 +180,27 @@ mod tests {
     fn page(body: &str) -> Json {
         let request = ListRequest::read(body.as_bytes(), &["count"]).unwrap();
         serde_json::from_str(&request.page(rows()).unwrap()).unwrap()
+    }
+
+    #[test]
+    fn pages_by_id_equal_the_others_and_make_only_their_own_rows() {
+        let ids = ["b", "é", "a b", "Z", "a", "10", "9"];
+        let row = |id: &str| json!({"id": id}).as_object().cloned();
+        let mut after = Json::Null;
+        for size in [3, 3, 1] {
+            let body = json!({"page": {"limit": 3, "after": after}}).to_string();
+            let request = ListRequest::read(body.as_bytes(), &["id"]).unwrap();
+            let (request, made) = (request.then_by("id"), std::cell::Cell::new(0));
+            let counted = |id| row(id).inspect(|_| made.update(|it| it + 1));
+            let page = request.page_by_id(ids.into_iter(), |id| id, counted);
+            let expected = request.page(ids.into_iter().filter_map(row).collect());
+            let expected = expected.unwrap();
+            assert_eq!(
+                (page.unwrap().as_ref(), made.get()),
+                (Some(&expected), size)
+            );
+            after = serde_json::from_str::<Json>(&expected).unwrap()["page"]["endCursor"].take();
+        }
     }
 
     #[test]

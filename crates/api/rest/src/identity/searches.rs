@@ -46,10 +46,15 @@ pub async fn entities(
 ) -> Result<String, Problem> {
     let directory = directory(&asked, kind).await?;
     in_turn(move || {
-        let visible = directory
-            .all(kind)
-            .filter(|entry| may_read(&asked, kind, &entry.id));
-        page(&body, fields(kind), visible.map(row))
+        let visible = || {
+            let all = directory.all(kind);
+            all.filter(|entry| may_read(&asked, kind, &entry.id))
+        };
+        let object = |entry| row(entry).as_object().cloned();
+        match request(&body, fields(kind))?.page_by_id(visible(), |it| &it.id, object)? {
+            Some(page) => Ok(page),
+            None => page(&body, fields(kind), visible().map(row)),
+        }
     })
     .await
 }
@@ -121,11 +126,7 @@ pub async fn in_turn<T: Send + 'static>(pass: impl FnOnce() -> T + Send + 'stati
     done.expect("a pass over the directory does not panic").0
 }
 
-fn page(
-    body: &[u8],
-    fields: &[&'static str],
-    rows: impl Iterator<Item = Value>,
-) -> Result<String, Problem> {
+fn request(body: &[u8], fields: &[&'static str]) -> Result<ListRequest, Problem> {
     // Clients can sort tenants by a key that no answer has. The id then decides.
     let key = Vec::from_iter((fields[0] == "tenantId").then_some("key"));
     let mut request = ListRequest::read(body, &[fields, &key].concat())?.then_by(fields[0]);
@@ -152,6 +153,15 @@ fn page(
             ResourceType::name,
         )?;
     }
+    Ok(request)
+}
+
+fn page(
+    body: &[u8],
+    fields: &[&'static str],
+    rows: impl Iterator<Item = Value>,
+) -> Result<String, Problem> {
+    let request = request(body, fields)?;
     let matching = rows.filter(request.text_filter(fields)?);
     Ok(request.page(
         matching

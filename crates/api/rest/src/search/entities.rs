@@ -4,7 +4,7 @@ use skep_protocol::routing::DEPLOYMENT_PARTITION;
 use skep_query::{Condition, Entity, SearchRequest, Test, Value};
 
 use super::ask::{counted, not_found};
-use super::row::Row;
+use super::row::instance_of;
 use super::{Answered, Call, Reply};
 use crate::problem::Problem;
 
@@ -40,7 +40,7 @@ async fn one(call: &Call, entity: Entity) -> Answered {
 /// Adds `isSuspended` to user tasks. Only the row of the process instance has that state.
 async fn mark_suspended(call: &Call, tasks: Vec<&mut String>) -> Result<(), Problem> {
     let (entity, key) = (Entity::ProcessInstance, "processInstanceKey");
-    let instance = |task: &&mut String| Row::read(task).key(key).map_or(Value::Null, Value::Number);
+    let instance = |task: &&mut String| instance_of(task).map_or(Value::Null, Value::Number);
     let instances: Vec<Value> = tasks.iter().map(instance).collect();
     let condition = Condition::Field(key.to_owned(), Test::OneOf(instances.clone()));
     let suspended = counted(

@@ -1,5 +1,6 @@
 //! A row of an index, for handlers that read or complete its values.
 
+use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 use skep_query::Entity;
 use skep_query::json::{HIDDEN_VALUE, compact_json};
@@ -35,6 +36,17 @@ impl Row {
             .flatten();
         items.filter_map(Json::as_str).map(str::to_owned).collect()
     }
+}
+
+/// The process instance of a row. It skips all other fields, which is much cheaper than [`Row::read`].
+pub(super) fn instance_of(json: &str) -> Option<i64> {
+    #[derive(Deserialize)]
+    #[serde(rename_all = "camelCase")]
+    struct Fields<'a> {
+        process_instance_key: &'a str,
+    }
+    let fields: Fields = serde_json::from_str(json).ok()?;
+    fields.process_instance_key.parse().ok()
 }
 
 /// How a response treats the long value of a variable.
