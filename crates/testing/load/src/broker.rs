@@ -529,6 +529,12 @@ impl Broker {
 
     /// Kills one of them.
     pub fn kill_one(&mut self, number: usize) -> Result<(), Failure> {
+        // An instrumented program writes its profile only when it exits.
+        if std::env::var_os("LLVM_PROFILE_FILE").is_some()
+            && matches!(self.children[number].try_wait(), Ok(None))
+        {
+            return self.stop_one(number);
+        }
         let child = &mut self.children[number];
         child
             .kill()
@@ -540,10 +546,9 @@ impl Broker {
 
 impl Drop for Broker {
     fn drop(&mut self) {
-        for child in &mut self.children {
+        for number in 0..self.children.len() {
             // The process may have ended already.
-            let _ = child.kill();
-            let _ = child.wait();
+            let _ = self.kill_one(number);
         }
     }
 }
