@@ -50,6 +50,11 @@ impl Order {
         Ok(Order { by: by.collect() })
     }
 
+    /// Whether its first column is descending.
+    pub fn is_descending(&self) -> bool {
+        self.by[0].descending
+    }
+
     /// Compares two places.
     pub fn compare(&self, a: &[Value], b: &[Value]) -> Ordering {
         let pairs = self.by.iter().zip(a.iter().zip(b));

@@ -61,7 +61,11 @@ pub fn search(scan: &Scan<'_>, node: &Node, search: &Search) -> Result<Found, In
         counted: 0,
         is_more: false,
     };
-    let rows: Vec<&[i64]> = scan.snapshot.tables[entity as usize].rows().collect();
+    let mut rows: Vec<&[i64]> = scan.snapshot.tables[entity as usize].rows().collect();
+    // Keys and times mostly grow, so that each row would otherwise displace one from the page.
+    if page.order.is_descending() {
+        rows.reverse();
+    }
     for some in rows.chunks(BLOCK_ROWS) {
         page.memory(node, some)?;
     }
