@@ -17,7 +17,7 @@ use std::collections::VecDeque;
 use skep_bpmn::model::ElementKind;
 use skep_protocol::values::ProcessMessageSubscription as Subscription;
 use skep_protocol::{
-    Command, Feature, Key, MessageSubscriptionIntent, PartitionId,
+    Command, Feature, Key, MessageSubscriptionIntent, PartitionId, ProcessInstanceIntent,
     ProcessMessageSubscriptionIntent, Rejection, Tenant,
 };
 
@@ -127,13 +127,7 @@ pub(crate) fn deliver(p: &mut Processing, is_last: bool) -> Result<()> {
         let (owner, rank) = (pending.owner, pending.rank());
         // Without a rank, it was restored before feature level 6.
         if rank == 0 || rank < turns::first_held(p, owner)? {
-            let key = pending.messages[0].1.message_key;
-            deliver_first(p, pending)?;
-            // The steps of one process must not end the subscription of another for this message.
-            let is_same = |it: &Pending| it.owner == owner && it.messages[0].1.message_key == key;
-            while let Some(same) = next(p, is_same) {
-                deliver_first(p, same)?;
-            }
+            deliver_to_all(p, pending)?;
         } else {
             let (subscription, element) = (pending.key, pending.element);
             table::hold(
@@ -154,43 +148,83 @@ pub(crate) fn deliver(p: &mut Processing, is_last: bool) -> Result<()> {
 /// Work of the element `id` is about to end in an element instance. Delivers the restored messages
 /// that this work had not preceded, since they are older. Returns whether there were any.
 pub(crate) fn precede(p: &mut Processing, element: Key, id: &str) -> Result<bool> {
+    let is_any = precede_once(p, element, id)?;
+    while is_any && precede_once(p, element, id)? {
+        // The steps of each get an evaluation of their own, or its variables would be overwritten.
+        p.follow_ups_left = 0;
+    }
+    Ok(is_any)
+}
+
+/// Delivers only the oldest of these messages. Returns whether there was one.
+fn precede_once(p: &mut Processing, element: Key, id: &str) -> Result<bool> {
     let Some(owner) = inbox_of(p, element)? else {
         return Ok(false);
     };
     let end = first_after(p, owner, id)?;
     release(p, owner, end)?;
-    let mut is_any = false;
     while let Some(pending) = next(p, |it| it.owner == owner && it.rank() < end) {
-        is_any |= deliver_first(p, pending)?;
+        if deliver_to_all(p, pending)? {
+            return Ok(true);
+        }
     }
-    Ok(is_any)
+    Ok(false)
 }
 
-/// The same for a signal or a condition, if the element instance waits for it. The caller checks
-/// afterwards whether it still does.
-pub(crate) fn precede_event(p: &mut Processing, element: Key, id: &str) -> Result<()> {
-    if inbox_of(p, element)?.is_some() && events::is_awaited(p, element, id)? {
-        precede(p, element, id)?;
+/// Delivers the oldest of these messages before a command of the engine itself, which is then
+/// rejected, and repeated after the message's steps. Returns whether it was.
+pub(crate) fn postpone(
+    p: &mut Processing,
+    command: &Command,
+    element: Key,
+    id: &str,
+) -> Result<bool> {
+    if !precede_once(p, element, id)? {
+        return Ok(false);
     }
-    Ok(())
+    let reason = format!(
+        "Expected to execute {} {} for key '{}', but it is postponed for a message that is delivered again",
+        command.intent.value_type().name(),
+        command.intent.name(),
+        command.key
+    );
+    p.reject(command, Rejection::invalid_state(reason));
+    // An event sub-process that has begun schedules the completion of its scope when it ends.
+    let is_completion = command.intent == ProcessInstanceIntent::CompleteElement.into();
+    if !is_completion || p.existing_instance(element)?.children == 0 {
+        p.follow_up_alone(command.clone());
+    }
+    Ok(true)
 }
 
 /// The same for the completion of a scope, if that would close the subscription of such a message.
-pub(crate) fn precede_completion(p: &mut Processing, scope: &ElementInstance) -> Result<bool> {
-    if scope.given.as_ref().is_none_or(|given| given.inbox == 0)
-        || !Work::is_scope(scope.element_type())
-    {
+pub(crate) fn postpone_completion(
+    p: &mut Processing,
+    command: &Command,
+    scope: &ElementInstance,
+) -> Result<bool> {
+    let owner = Key(scope.given.as_ref().map_or(0, |given| given.inbox));
+    let id = (owner.0 > 0).then(|| Work::completion(&scope.element().id, scope.element_type()));
+    let Some(id) = id.flatten() else {
         return Ok(false);
-    }
-    let (owner, id) = (inbox_of(p, scope.key)?, &scope.element().id);
-    let end = first_after(p, owner.expect("it has an inbox"), id)?;
+    };
+    let end = first_after(p, owner, &id)?;
     for (key, subscription) in subscriptions::of(p.txn, scope.key)? {
         if subscription.state != subscriptions::CLOSING {
             expect(p, key, &subscription)?;
         }
     }
     let is_due = |it: &Pending| it.element == scope.key && (1..end).contains(&it.rank());
-    Ok(p.deliveries.pending.iter().any(is_due) && precede(p, scope.key, id)?)
+    Ok(p.deliveries.pending.iter().any(is_due) && postpone(p, command, scope.key, &id)?)
+}
+
+/// Like [`precede`] for a signal or a condition, if the element instance waits for it. The caller
+/// checks afterwards whether it still does.
+pub(crate) fn precede_event(p: &mut Processing, element: Key, id: &str) -> Result<()> {
+    if inbox_of(p, element)?.is_some() && events::is_awaited(p, element, id)? {
+        precede(p, element, id)?;
+    }
+    Ok(())
 }
 
 /// The same for a client's command that ends a job or a user task. Rejects it if a message interrupts
@@ -265,6 +299,18 @@ fn next(p: &mut Processing, is_meant: impl Fn(&Pending) -> bool) -> Option<Pendi
     let meant = pending.iter().enumerate().filter(|(_, it)| is_meant(it));
     let (oldest, _) = meant.min_by_key(|(_, it)| it.order())?;
     Some(pending.swap_remove(oldest))
+}
+
+/// Delivers the first message to each process that subscribes to it, since the steps of one could end
+/// the subscription of another. Returns whether any has accepted it.
+fn deliver_to_all(p: &mut Processing, pending: Pending) -> Result<bool> {
+    let (owner, key) = (pending.owner, pending.messages[0].1.message_key);
+    let mut is_accepted = deliver_first(p, pending)?;
+    let is_same = |it: &Pending| it.owner == owner && it.messages[0].1.message_key == key;
+    while let Some(same) = next(p, is_same) {
+        is_accepted |= deliver_first(p, same)?;
+    }
+    Ok(is_accepted)
 }
 
 /// Correlates the first message, and keeps the others pending. Returns whether it was accepted.

@@ -1,5 +1,6 @@
 //! What a rewind takes back: the work of an instance since its point.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use prost::Message;
@@ -60,7 +61,7 @@ pub struct Work {
     /// Its key, or 0.
     #[prost(int64, tag = "1")]
     pub key: i64,
-    /// Its element.
+    /// Its element; for a completion, with a suffix.
     #[prost(string, tag = "2")]
     pub element_id: String,
     /// The number of listed messages that came before it.
@@ -69,46 +70,60 @@ pub struct Work {
 }
 
 impl Work {
-    /// The element whose work ends with this event.
-    pub(crate) fn ended_by(record: &Record) -> Option<&str> {
-        match (record.intent, &record.value) {
+    /// The id of the work that ends with this event.
+    pub(crate) fn ended_by(record: &Record) -> Option<Cow<'_, str>> {
+        let element_id: &str = match (record.intent, &record.value) {
             (Intent::Job(JobIntent::Completed | JobIntent::ErrorThrown), RecordValue::Job(it)) => {
-                Some(&it.element_id)
+                &it.element_id
             }
             (Intent::UserTask(UserTaskIntent::Completing), RecordValue::UserTask(it)) => {
-                Some(&it.element_id)
+                &it.element_id
             }
             (Intent::Timer(TimerIntent::Triggered), RecordValue::Timer(it)) => {
-                Some(&it.target_element_id)
+                &it.target_element_id
             }
             (
                 Intent::ProcessInstance(ProcessInstanceIntent::ElementCompleted),
                 RecordValue::ProcessInstance(it),
-            ) => matches!(
+            ) if matches!(
                 it.event_type(),
                 BpmnEventType::Signal | BpmnEventType::Conditional
-            )
-            .then_some(&it.element_id),
+            ) =>
+            {
+                &it.element_id
+            }
             (
                 Intent::ProcessInstance(ProcessInstanceIntent::ElementCompleting),
                 RecordValue::ProcessInstance(it),
-            ) => Work::is_scope(it.element_type()).then_some(&it.element_id),
+            ) => return Work::completion(&it.element_id, it.element_type()).map(Cow::Owned),
+            _ => return None,
+        };
+        Some(element_id.into())
+    }
+
+    /// The id of the completion of a scope; `None` for other elements. It has a suffix, since a
+    /// multi-instance body shares the element's id with its repetitions and their jobs.
+    pub(crate) fn completion(element_id: &str, element_type: BpmnElementType) -> Option<String> {
+        use BpmnElementType as Type;
+        match element_type {
+            Type::MultiInstanceBody => Some(format!("{element_id}/body")),
+            Type::Process
+            | Type::SubProcess
+            | Type::EventSubProcess
+            | Type::AdHocSubProcess
+            | Type::CallActivity => Some(format!("{element_id}/scope")),
             _ => None,
         }
     }
 
-    /// Whether such an element completes as a result of its content, without input from outside.
-    pub(crate) fn is_scope(element_type: BpmnElementType) -> bool {
-        use BpmnElementType as Type;
-        matches!(
-            element_type,
-            Type::Process
-                | Type::SubProcess
-                | Type::EventSubProcess
-                | Type::AdHocSubProcess
-                | Type::MultiInstanceBody
-                | Type::CallActivity
-        )
+    /// The id of work after a mapping of element ids.
+    pub(crate) fn mapped(id: &str, mapping: &BTreeMap<String, String>) -> String {
+        let (element_id, suffix) = id.split_at(id.find('/').unwrap_or(id.len()));
+        match (mapping.get(id), mapping.get(element_id)) {
+            (Some(target), _) => target.clone(),
+            (None, Some(target)) => format!("{target}{suffix}"),
+            (None, None) => id.to_owned(),
+        }
     }
 
     /// The same work in a list that begins with further messages.
@@ -125,7 +140,7 @@ impl Since {
         if let Some(element_id) = Work::ended_by(record) {
             self.work.push(Work {
                 key: record.key.0,
-                element_id: self.former_id(element_id),
+                element_id: self.former_id(&element_id),
                 messages,
             });
             return true;
@@ -187,10 +202,7 @@ impl Since {
     }
 
     fn former_id(&self, id: &str) -> String {
-        self.former_ids
-            .get(id)
-            .map_or(id, String::as_str)
-            .to_owned()
+        Work::mapped(id, &self.former_ids)
     }
 
     fn add_message(&mut self, mut message: values::ProcessMessageSubscription) {

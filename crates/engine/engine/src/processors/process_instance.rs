@@ -180,7 +180,11 @@ fn complete(p: &mut Processing, command: &Command) -> Result<()> {
         return Ok(());
     }
     if instance.state == ElementState::Activated {
-        if refuse_after_event(p, command, &instance)? {
+        // An event sub-process has begun meanwhile, whose end schedules the completion again.
+        if instance.children > 0 {
+            return refuse(p, command, "ACTIVATED and empty", Some(&instance));
+        }
+        if deliveries::postpone_completion(p, command, &instance)? {
             return Ok(());
         }
         subscriptions::stop_waiting(p, &instance)?;
@@ -189,30 +193,6 @@ fn complete(p: &mut Processing, command: &Command) -> Result<()> {
     let step = elements::complete(p, &instance);
     incidents::raise_if_stopped(p, &instance, step)?;
     Ok(())
-}
-
-/// Rejects the completion of a scope in which an event has intervened since it was scheduled. An
-/// event sub-process schedules it again when it ends.
-fn refuse_after_event(
-    p: &mut Processing,
-    command: &Command,
-    instance: &ElementInstance,
-) -> Result<bool> {
-    let has_intervened = match deliveries::precede_completion(p, instance)? {
-        true => {
-            let now = p.existing_instance(instance.key)?;
-            now.children > 0 || now.is_interrupted_from_outside()
-        }
-        false => instance.children > 0,
-    };
-    if has_intervened {
-        let reason = format!(
-            "Expected to complete element instance with key '{}', but an event has been triggered in it",
-            command.key
-        );
-        p.reject(command, Rejection::invalid_state(reason));
-    }
-    Ok(has_intervened)
 }
 
 /// Continues the step to which an execution listener belongs.

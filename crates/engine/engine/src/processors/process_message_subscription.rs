@@ -6,7 +6,7 @@ use skep_protocol::{
     RecordValue, Rejection, values,
 };
 
-use crate::behaviours::deliveries::{expect, precede, take};
+use crate::behaviours::deliveries::{expect, postpone, take};
 use crate::behaviours::{channel, messages as correlation};
 use crate::processing::{Processing, Result};
 use crate::tables::process_message_subscriptions as subscriptions;
@@ -96,20 +96,16 @@ fn correlate(
     value: &values::ProcessMessageSubscription,
     found: Found,
 ) -> Result<()> {
-    let mut is_preceded = false;
-    let found = match found {
-        // Restored messages are older than those in the buffer.
-        Some(open) if open.state != subscriptions::CLOSING => {
-            let element = Key(open.element_instance_key);
-            expect(p, command.key, &open)?;
-            is_preceded = precede(p, element, "")?;
-            match is_preceded {
-                true => subscriptions::get(p.txn, element, command.key)?,
-                false => Some(open),
-            }
+    // Restored messages are older than those in the buffer.
+    if let Some(open) = found
+        .as_ref()
+        .filter(|it| it.state != subscriptions::CLOSING)
+    {
+        expect(p, command.key, open)?;
+        if postpone(p, command, Key(open.element_instance_key), "")? {
+            return Ok(());
         }
-        found => found,
-    };
+    }
     let is_gone = found.is_none();
     let taken = match found {
         Some(subscription) if subscription.state != subscriptions::CLOSING => {
@@ -137,9 +133,6 @@ fn correlate(
     match taken {
         // Queued messages must find the subscriptions that this one opens and closes.
         true => channel::defer(p, target, answer),
-        // So must this one, with those of the restored messages.
-        false if is_preceded && target == p.config.partition => p.follow_up_alone(answer),
-        false if is_preceded => channel::defer(p, target, answer),
         false => channel::send(p, target, answer)?,
     }
     if is_gone {

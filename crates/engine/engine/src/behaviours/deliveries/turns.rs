@@ -6,6 +6,7 @@
 //!
 //! **Invariant**: while no instance has turns, only those with an inbox read anything here.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use skep_protocol::{
@@ -52,7 +53,7 @@ pub(crate) fn migrate(
     let Some(owner) = inbox_of(p, instance)? else {
         return Ok(());
     };
-    let mapped = |id: String| mapping.get(&id).cloned().unwrap_or(id);
+    let mapped = |id: String| Work::mapped(&id, mapping);
     let mut counts: BTreeMap<(String, u64), u64> = BTreeMap::new();
     for (id, rank, count) in turns::all_work(p.txn, owner)? {
         turns::set_work(p.txn, owner, &id, (rank, 0));
@@ -105,7 +106,7 @@ pub(crate) fn note_restored(p: &mut Processing) -> Result<()> {
     note(p, |_| None)
 }
 
-fn note(p: &mut Processing, ended_by: fn(&Record) -> Option<&str>) -> Result<()> {
+fn note(p: &mut Processing, ended_by: fn(&Record) -> Option<Cow<'_, str>>) -> Result<()> {
     let end = p.outcome.records.len();
     let first = std::mem::replace(&mut p.deliveries.progress.records, end);
     if !is_any(p)? {
@@ -126,9 +127,9 @@ fn note(p: &mut Processing, ended_by: fn(&Record) -> Option<&str>) -> Result<()>
         {
             turns::add_wait(p.txn, owner, id, element);
         } else if let Some(id) = ended_by(record)
-            && let Some((rank, count)) = turns::next_work(p.txn, owner, id)?
+            && let Some((rank, count)) = turns::next_work(p.txn, owner, &id)?
         {
-            turns::set_work(p.txn, owner, id, (rank, count - 1));
+            turns::set_work(p.txn, owner, &id, (rank, count - 1));
         }
     }
     Ok(())

@@ -96,7 +96,11 @@ pub(crate) fn add_to(p: &Processing, operation: Key, past: &mut PastInstance) ->
     past.messages.clear();
     let work = std::mem::take(&mut rewind.since.work);
     let mut consumed = std::mem::take(&mut rewind.since.messages);
-    if !rewind.instructions.drops_messages {
+    if rewind.instructions.drops_messages {
+        // Also those that an earlier rewind had left to be delivered.
+        past.inbox.clear();
+        past.work.clear();
+    } else {
         let earlier = past.inbox.len();
         past.work
             .extend(work.into_iter().map(|it| it.after(earlier)));

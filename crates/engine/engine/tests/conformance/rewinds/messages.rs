@@ -9,8 +9,8 @@ use skep_engine::tables::jobs::StoredJob;
 use skep_engine::tables::prefix;
 use skep_protocol::values::{self, Rewind, TimerAction};
 use skep_protocol::{
-    AuditEntryIntent, Command, JobIntent, Key, MessageIntent, RejectionType, SignalIntent,
-    TimerUpdateIntent, UserTaskIntent, VariableDocumentIntent,
+    Command, JobIntent, Key, MessageIntent, RejectionType, SignalIntent, TimerUpdateIntent,
+    UserTaskIntent, VariableDocumentIntent,
 };
 use skep_state::KeyReader;
 
@@ -54,7 +54,7 @@ fn a_message_that_had_arrived_in_time_wins_against_an_overdue_timer() {
 }
 
 /// A job of a type, the timers that are due in an hour, or a message.
-fn give(harness: &mut Harness, input: &str) {
+pub(super) fn give(harness: &mut Harness, input: &str) {
     match input.strip_prefix("job ") {
         Some(job_type) => {
             let (job, _) = harness.activate(job_type, 1).remove(0);
@@ -66,7 +66,7 @@ fn give(harness: &mut Harness, input: &str) {
 }
 
 /// An instance that has had some inputs, and is rewound to its start.
-fn rewound(process: &ProcessBuilder, inputs: &[&str]) -> (Harness, Key, Vec<String>) {
+pub(super) fn rewound(process: &ProcessBuilder, inputs: &[&str]) -> (Harness, Key, Vec<String>) {
     let (mut harness, instance) = created(process, r#"{"id":"k"}"#);
     let point = Point::now(&harness, instance);
     inputs.iter().for_each(|input| give(&mut harness, input));
@@ -124,7 +124,9 @@ fn messages_are_delivered_again_in_their_order_and_where_they_were_awaited() {
 }
 
 /// The message `n` interrupts a scope with this content, and leads to the task `z`.
-fn interruptible(content: impl FnOnce(ProcessBuilder) -> ProcessBuilder) -> ProcessBuilder {
+pub(super) fn interruptible(
+    content: impl FnOnce(ProcessBuilder) -> ProcessBuilder,
+) -> ProcessBuilder {
     let scope = ProcessBuilder::new("p").start().sub_process("scope");
     content(scope.start_at("inner"))
         .leave()
@@ -178,63 +180,6 @@ fn work_that_is_not_reached_again_holds_no_message_back() {
     let (mut harness, ..) = rewound(&process, &["job a", "job b", "n"]);
     assert_eq!(harness.active(), ["p", "scope", "a"]);
     harness.work("a", r#"{"repaired":true}"#);
-    assert_eq!(harness.active(), ["p", "z"]);
-}
-
-/// The job `a`, after which only a repaired run skips the jobs `b` and `c`.
-fn with_shortcut(process: ProcessBuilder) -> ProcessBuilder {
-    process
-        .service_task("a", "a")
-        .exclusive_gateway("choice")
-        .condition("=repaired = true")
-        .end()
-        .move_to("choice")
-        .default_flow()
-        .service_task("b", "b")
-        .service_task("c", "c")
-}
-
-#[test]
-fn a_held_message_arrives_before_the_repaired_run_leaves_its_scope() {
-    let handled = |interrupting| {
-        with_shortcut(ProcessBuilder::new("p").start())
-            .definitions(
-                r#"<bpmn:message id="message" name="n"><bpmn:extensionElements>
-                <zeebe:subscription correlationKey="=id"/></bpmn:extensionElements></bpmn:message>"#,
-            )
-            .event_sub_process(
-                "on",
-                "on-start",
-                r#"<bpmn:messageEventDefinition messageRef="message"/>"#,
-                interrupting,
-            )
-            .service_task("z", "z")
-            .leave()
-    };
-    for (process, expected) in [
-        (interruptible(with_shortcut), &["p", "z"][..]),
-        (handled(true), &["p", "on", "z"]),
-        (handled(false), &["p", "on", "z"]),
-    ] {
-        let (mut harness, ..) = rewound(&process, &["job a", "job b", "n"]);
-        harness.work("a", r#"{"repaired":true}"#);
-        assert_eq!(harness.active(), expected);
-        harness.work("z", "{}");
-        assert!(harness.happened("p COMPLETED"));
-        assert!(harness.events(AuditEntryIntent::Created).is_empty());
-    }
-}
-
-#[test]
-fn a_held_message_does_not_interrupt_a_scope_that_had_completed_before_it() {
-    let process = interruptible(|it| it.service_task("a", "a"))
-        .move_to("scope")
-        .service_task("b", "b")
-        .connect_to("scope");
-    let (mut harness, ..) = rewound(&process, &["job a", "job b", "n"]);
-    give(&mut harness, "job a");
-    assert_eq!(harness.active(), ["p", "b"]);
-    give(&mut harness, "job b");
     assert_eq!(harness.active(), ["p", "z"]);
 }
 

@@ -1,0 +1,146 @@
+//! A repaired run may end a scope sooner than the first did, but it evades no held message.
+
+use skep_bpmn::builder::ProcessBuilder;
+use skep_protocol::values::Rewind;
+use skep_protocol::{AuditEntryIntent, Key};
+
+use super::messages::{give, interruptible, rewound};
+use super::{Point, before_job};
+use crate::helpers::created;
+
+/// The job `a`, after which only a repaired run skips the jobs `b` and `c`.
+fn with_shortcut(process: ProcessBuilder) -> ProcessBuilder {
+    process
+        .service_task("a", "a")
+        .exclusive_gateway("choice")
+        .condition("=repaired = true")
+        .end()
+        .move_to("choice")
+        .default_flow()
+        .service_task("b", "b")
+        .service_task("c", "c")
+}
+
+/// Adds the event sub-process `on-NAME`, with one job.
+fn handling(process: ProcessBuilder, name: &str, interrupting: bool, job: &str) -> ProcessBuilder {
+    let start = format!(r#"<bpmn:messageEventDefinition messageRef="message-{name}"/>"#);
+    process
+        .definitions(&format!(
+            r#"<bpmn:message id="message-{name}" name="{name}"><bpmn:extensionElements>
+            <zeebe:subscription correlationKey="=id"/></bpmn:extensionElements></bpmn:message>"#
+        ))
+        .event_sub_process(
+            &format!("on-{name}"),
+            &format!("{name}-start"),
+            &start,
+            interrupting,
+        )
+        .service_task(job, job)
+        .leave()
+}
+
+#[test]
+fn a_held_message_arrives_before_the_repaired_run_leaves_its_scope() {
+    let root = || with_shortcut(ProcessBuilder::new("p").start());
+    for (process, expected) in [
+        (interruptible(with_shortcut), &["p", "z"][..]),
+        (handling(root(), "n", true, "z"), &["p", "on-n", "z"]),
+        (handling(root(), "n", false, "z"), &["p", "on-n", "z"]),
+    ] {
+        let (mut harness, ..) = rewound(&process, &["job a", "job b", "n"]);
+        harness.work("a", r#"{"repaired":true}"#);
+        assert_eq!(harness.active(), expected);
+        harness.work("z", "{}");
+        assert!(harness.happened("p COMPLETED"));
+        assert!(harness.events(AuditEntryIntent::Created).is_empty());
+    }
+}
+
+#[test]
+fn a_held_message_does_not_interrupt_a_scope_that_had_completed_before_it() {
+    let process = interruptible(|it| it.service_task("a", "a"))
+        .move_to("scope")
+        .service_task("b", "b")
+        .connect_to("scope");
+    let (mut harness, ..) = rewound(&process, &["job a", "job b", "n"]);
+    give(&mut harness, "job a");
+    assert_eq!(harness.active(), ["p", "b"]);
+    give(&mut harness, "job b");
+    assert_eq!(harness.active(), ["p", "z"]);
+}
+
+#[test]
+fn a_handler_that_had_ended_before_a_cancellation_runs_again() {
+    let process = with_shortcut(ProcessBuilder::new("p").start());
+    let process = handling(handling(process, "m", false, "note"), "n", true, "z");
+    let (mut harness, ..) = rewound(&process, &["job a", "m", "job note", "n"]);
+    harness.work("a", r#"{"repaired":true}"#);
+    assert_eq!(harness.active(), ["p", "on-m", "note"]);
+    give(&mut harness, "job note");
+    assert_eq!(harness.active(), ["p", "on-n", "z"]);
+}
+
+#[test]
+fn fewer_repetitions_do_not_evade_a_cancellation() {
+    let process = ProcessBuilder::new("p")
+        .start()
+        .service_task("a", "a")
+        .service_task("b", "b")
+        .multi_instance(
+            true,
+            r#"inputCollection="=if repaired then [1] else [1,2,3]""#,
+        )
+        .service_task("x", "x")
+        .message_boundary("abort", "b", "n", "=id")
+        .service_task("z", "z");
+    let (mut harness, ..) = rewound(&process, &["job a", "job b", "job b", "n"]);
+    harness.work("a", r#"{"repaired":true}"#);
+    give(&mut harness, "job b");
+    assert_eq!(harness.active(), ["p", "z"]);
+}
+
+#[test]
+fn messages_that_are_released_together_keep_their_variables() {
+    let scope = ProcessBuilder::new("p").start().sub_process("scope");
+    let process = with_shortcut(scope.start_at("inner"))
+        .leave()
+        .message_boundary("noted", "scope", "m", "=id")
+        .non_interrupting()
+        .exclusive_gateway("on-the-way")
+        .service_task("note", "note")
+        .input("=m", "own");
+    // Either the scope ends, or the job `b` does before the handlers.
+    for jobs in [
+        &[("a", r#"{"repaired":true}"#)][..],
+        &[("a", "{}"), ("b", "{}")],
+    ] {
+        let (mut harness, instance) = created(&process, r#"{"id":"k"}"#);
+        let point = Point::now(&harness, instance);
+        give(&mut harness, "job a");
+        for number in 1..=4 {
+            harness.publish("m", "k", &format!(r#"{{"m":{number}}}"#));
+            give(&mut harness, "job note");
+        }
+        point.rewind(&mut harness, before_job("a"));
+        for (job, result) in jobs {
+            harness.work(job, result);
+        }
+        let notes = harness.activate("note", 5).into_iter();
+        let own = notes.flat_map(|(_, job)| harness.variables(Key(job.element_instance_key)));
+        assert_eq!(Vec::from_iter(own), ["own=1", "own=2", "own=3", "own=4"]);
+    }
+}
+
+#[test]
+fn a_rewind_without_messages_drops_those_of_an_earlier_one() {
+    let process = interruptible(with_shortcut);
+    let (mut harness, instance, _) = rewound(&process, &["job a", "job b", "n"]);
+    let without = Rewind {
+        drops_messages: true,
+        ..before_job("b")
+    };
+    Point::now(&harness, instance).rewind(&mut harness, without);
+    give(&mut harness, "job a");
+    give(&mut harness, "job b");
+    assert_eq!(harness.active(), ["p", "scope", "c"]);
+}
