@@ -7,24 +7,24 @@
 //! - A message waits for the work that had preceded it ([`turns`]), and for nothing else. So it
 //!   arrives in the evaluation that opens its subscription or ends that work.
 //! - If it has a subscription, no other work and no message overtakes it ([`precede`]).
+//! - The scope of its subscription does not complete before it ([`completions`]).
 //! - One that is left when the instance completes is in the audit log ([`leftovers`]).
 
+pub(crate) mod completions;
 pub(crate) mod leftovers;
 pub(crate) mod turns;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use skep_bpmn::model::ElementKind;
 use skep_protocol::values::ProcessMessageSubscription as Subscription;
 use skep_protocol::{
-    Command, Feature, Key, MessageSubscriptionIntent, PartitionId, ProcessInstanceIntent,
+    Command, Feature, Key, MessageSubscriptionIntent, PartitionId,
     ProcessMessageSubscriptionIntent, Rejection, Tenant,
 };
 
 use crate::behaviours::events::{self, Trigger};
 use crate::behaviours::{channel, messages as correlation};
-use crate::instances::ElementInstance;
-use crate::past::Work;
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::ElementState;
 use crate::tables::turns::{self as table, Held};
@@ -35,6 +35,8 @@ use crate::tables::{inboxes, process_message_subscriptions as subscriptions};
 pub(crate) struct Deliveries {
     pending: Vec<Pending>,
     progress: turns::Progress,
+    /// The owners of inboxes that have changed since their postponed completions were tried.
+    changed: BTreeSet<Key>,
 }
 
 /// The restored messages for one subscription, with their ranks. There is at least one.
@@ -120,9 +122,10 @@ pub(crate) fn deliver(p: &mut Processing, is_last: bool) -> Result<()> {
         for owner in turns::observe(p)? {
             let first_held = turns::first_held(p, owner)?;
             release(p, owner, first_held)?;
+            p.deliveries.changed.insert(owner);
         }
         let Some(pending) = next(p, |_| true) else {
-            break;
+            return completions::repeat(p);
         };
         let (owner, rank) = (pending.owner, pending.rank());
         // Without a rank, it was restored before feature level 6.
@@ -171,17 +174,18 @@ fn precede_once(p: &mut Processing, element: Key, id: &str) -> Result<bool> {
     Ok(false)
 }
 
-/// Delivers the oldest of these messages before a command of the engine itself, which is then
-/// rejected, and repeated after the message's steps. Returns whether it was.
-pub(crate) fn postpone(
-    p: &mut Processing,
-    command: &Command,
-    element: Key,
-    id: &str,
-) -> Result<bool> {
-    if !precede_once(p, element, id)? {
-        return Ok(false);
+/// Delivers the oldest of these messages before a new one, whose command is then rejected, and
+/// repeated after the steps of the first. Returns whether it was.
+pub(crate) fn postpone(p: &mut Processing, command: &Command, element: Key) -> Result<bool> {
+    let is_preceded = precede_once(p, element, "")?;
+    if is_preceded {
+        reject_as_postponed(p, command);
+        p.follow_up_alone(command.clone());
     }
+    Ok(is_preceded)
+}
+
+fn reject_as_postponed(p: &mut Processing, command: &Command) {
     let reason = format!(
         "Expected to execute {} {} for key '{}', but it is postponed for a message that is delivered again",
         command.intent.value_type().name(),
@@ -189,33 +193,6 @@ pub(crate) fn postpone(
         command.key
     );
     p.reject(command, Rejection::invalid_state(reason));
-    // An event sub-process that has begun schedules the completion of its scope when it ends.
-    let is_completion = command.intent == ProcessInstanceIntent::CompleteElement.into();
-    if !is_completion || p.existing_instance(element)?.children == 0 {
-        p.follow_up_alone(command.clone());
-    }
-    Ok(true)
-}
-
-/// The same for the completion of a scope, if that would close the subscription of such a message.
-pub(crate) fn postpone_completion(
-    p: &mut Processing,
-    command: &Command,
-    scope: &ElementInstance,
-) -> Result<bool> {
-    let owner = Key(scope.given.as_ref().map_or(0, |given| given.inbox));
-    let id = (owner.0 > 0).then(|| Work::completion(&scope.element().id, scope.element_type()));
-    let Some(id) = id.flatten() else {
-        return Ok(false);
-    };
-    let end = first_after(p, owner, &id)?;
-    for (key, subscription) in subscriptions::of(p.txn, scope.key)? {
-        if subscription.state != subscriptions::CLOSING {
-            expect(p, key, &subscription)?;
-        }
-    }
-    let is_due = |it: &Pending| it.element == scope.key && (1..end).contains(&it.rank());
-    Ok(p.deliveries.pending.iter().any(is_due) && postpone(p, command, scope.key, &id)?)
 }
 
 /// Like [`precede`] for a signal or a condition, if the element instance waits for it. The caller

@@ -139,6 +139,8 @@ impl PastInstance {
                 };
                 past.work.extend(std::iter::repeat_n(work, count as usize));
             }
+            let postponed = turns::postponed(state, key)?.into_iter();
+            past.steps.extend(postponed.map(|(_, step)| step));
         }
         let mut suspended = Underway::default();
         let (mut bytes, mut to_read) = (0, vec![key]);

@@ -184,7 +184,7 @@ fn complete(p: &mut Processing, command: &Command) -> Result<()> {
         if instance.children > 0 {
             return refuse(p, command, "ACTIVATED and empty", Some(&instance));
         }
-        if deliveries::postpone_completion(p, command, &instance)? {
+        if deliveries::completions::postpone(p, command, &instance)? {
             return Ok(());
         }
         subscriptions::stop_waiting(p, &instance)?;

@@ -102,7 +102,7 @@ fn correlate(
         .filter(|it| it.state != subscriptions::CLOSING)
     {
         expect(p, command.key, open)?;
-        if postpone(p, command, Key(open.element_instance_key), "")? {
+        if postpone(p, command, Key(open.element_instance_key))? {
             return Ok(());
         }
     }

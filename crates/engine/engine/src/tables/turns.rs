@@ -4,7 +4,7 @@
 //! entries are deleted with the inbox.
 
 use prost::Message;
-use skep_protocol::Key;
+use skep_protocol::{Command, Key};
 use skep_state::{KeyReader, Read, StateError, TableKey, Txn, Visit};
 
 use super::{decode, delete, entries_with_prefix, keys_with_prefix, prefix, put, scan, scan_range};
@@ -15,6 +15,8 @@ const WORK: u32 = 0;
 const WAITS: u32 = 1;
 /// Subscriptions whose oldest message is held: (rank, subscription, element instance).
 const HELD: u32 = 2;
+/// Commands that complete a scope, and wait for its messages: (element instance).
+const POSTPONED: u32 = 3;
 
 /// How often work is to be repeated.
 #[derive(Message)]
@@ -164,4 +166,21 @@ pub(crate) fn take_held(txn: &mut dyn Txn, owner: Key, end: u64) -> Result<Vec<H
         delete(txn, &held_key(owner, *held));
     }
     Ok(found)
+}
+
+/// Stores the command that completes a scope.
+pub(crate) fn postpone(txn: &mut dyn Txn, owner: Key, command: &Command) {
+    let mut step = Vec::new();
+    command.encode(&mut step);
+    put(txn, &of_kind(owner, POSTPONED).i64(command.key.0), &step);
+}
+
+/// The scopes whose completion is postponed, with the encoded commands.
+pub(crate) fn postponed(state: &dyn Read, owner: Key) -> Result<Vec<(Key, Vec<u8>)>, StateError> {
+    let name = |reader: &mut KeyReader<'_>| Key(rest(reader).i64());
+    entries_with_prefix(state, &of_kind(owner, POSTPONED), name)
+}
+
+pub(crate) fn remove_postponed(txn: &mut dyn Txn, owner: Key, scope: Key) {
+    delete(txn, &of_kind(owner, POSTPONED).i64(scope.0));
 }

@@ -651,7 +651,7 @@ impl Harness {
             let is_idle = instance.children == 0 && instance.tokens == 0;
             let is_stuck = is_scope && instance.state() == ElementState::Activated && is_idle;
             assert!(
-                continues || !is_stuck,
+                continues || !is_stuck || crate::rewinds::is_postponed(self, key),
                 "'{}' is active with nothing left to do",
                 instance.element_id
             );

@@ -161,6 +161,19 @@ fn begun_by(record: &Record) -> Option<(&str, Key)> {
 
 /// The rank from which on the messages of an inbox have to wait.
 pub(super) fn first_held(p: &mut Processing, owner: Key) -> Result<u64> {
+    first_held_by(p, owner, |_, _, _| Ok(true))
+}
+
+/// The same if only jobs and user tasks count.
+pub(super) fn first_held_by_tasks(p: &mut Processing, owner: Key) -> Result<u64> {
+    first_held_by(p, owner, has_task)
+}
+
+fn first_held_by(
+    p: &mut Processing,
+    owner: Key,
+    counts: fn(&mut Processing, Key, &str) -> Result<bool>,
+) -> Result<u64> {
     if has_steps(p, owner)? {
         return Ok(0);
     }
@@ -168,7 +181,10 @@ pub(super) fn first_held(p: &mut Processing, owner: Key) -> Result<u64> {
     while let Some((id, element)) = turns::next_wait(p.txn, owner, passed.as_deref())? {
         match turns::next_work(p.txn, owner, &id)? {
             Some((rank, _)) if waits(p, element, &id)? => {
-                (first, passed) = (first.min(rank), Some(id));
+                if counts(p, element, &id)? {
+                    first = first.min(rank);
+                }
+                passed = Some(id);
             }
             _ => turns::remove_wait(p.txn, owner, &id, element),
         }
@@ -178,11 +194,7 @@ pub(super) fn first_held(p: &mut Processing, owner: Key) -> Result<u64> {
 
 /// Whether an element instance still waits for work of the element `id`.
 fn waits(p: &mut Processing, element: Key, id: &str) -> Result<bool> {
-    let Some(instance) = p.instance(element)? else {
-        return Ok(false);
-    };
-    let has_work = instance.job_key.is_some() || instance.user_task_key.is_some();
-    if has_work && *instance.element().id == *id {
+    if has_task(p, element, id)? {
         return Ok(true);
     }
     let timers = timers::of_owner(p.txn, element)?;
@@ -193,8 +205,14 @@ fn waits(p: &mut Processing, element: Key, id: &str) -> Result<bool> {
         || conditions.iter().any(|(_, it)| it.catch_event_id == id))
 }
 
+fn has_task(p: &mut Processing, element: Key, id: &str) -> Result<bool> {
+    Ok(p.instance(element)?.is_some_and(|it| {
+        (it.job_key.is_some() || it.user_task_key.is_some()) && *it.element().id == *id
+    }))
+}
+
 /// Whether steps are left. Until they are evaluated, it is not known what the instance waits for.
-fn has_steps(p: &mut Processing, owner: Key) -> Result<bool> {
+pub(super) fn has_steps(p: &mut Processing, owner: Key) -> Result<bool> {
     let next = p.follow_ups.iter().map(|it| &it.command);
     let mut instances: BTreeSet<Key> = next.filter_map(process_instance_of).collect();
     for position in continuations::positions(p.txn, usize::MAX)? {

@@ -433,16 +433,7 @@ fn send(harness: &mut Harness, (input, n): &(Input, i64)) -> Option<u64> {
             let key = Key(KeyReader::new(&key).i64());
             Command::new(key, UserTaskIntent::Complete, values::UserTask::default())
         }
-        Input::Timer(which) => {
-            let (key, _) = choose(harness, prefix::TIMERS, which)?;
-            let mut fields = KeyReader::new(&key);
-            let update = values::TimerUpdate {
-                owner_key: fields.i64(),
-                action: TimerAction::Trigger.into(),
-                ..Default::default()
-            };
-            Command::new(Key(fields.i64()), TimerUpdateIntent::Update, update)
-        }
+        Input::Timer(which) => trigger(&choose(harness, prefix::TIMERS, which)?.0),
         Input::Signal => {
             let signal = values::Signal {
                 signal_name: "alarm".to_owned(),
@@ -472,6 +463,22 @@ fn send(harness: &mut Harness, (input, n): &(Input, i64)) -> Option<u64> {
         }
     };
     Some(harness.request(command))
+}
+
+/// Triggers the only timer at once.
+pub(super) fn fire_timer(harness: &mut Harness) {
+    let (key, _) = harness.content(prefix::TIMERS..=prefix::TIMERS).remove(0);
+    harness.ask(trigger(&key)).unwrap();
+}
+
+fn trigger(timer: &[u8]) -> Command {
+    let mut fields = KeyReader::new(timer);
+    let update = values::TimerUpdate {
+        owner_key: fields.i64(),
+        action: TimerAction::Trigger.into(),
+        ..Default::default()
+    };
+    Command::new(Key(fields.i64()), TimerUpdateIntent::Update, update)
 }
 
 /// Gives inputs to an instance. Returns those that it has accepted, without the messages.

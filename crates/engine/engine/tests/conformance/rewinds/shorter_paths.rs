@@ -6,6 +6,7 @@ use skep_protocol::{AuditEntryIntent, Key};
 
 use super::messages::{give, interruptible, rewound};
 use super::{Point, before_job};
+use crate::harness::Harness;
 use crate::helpers::created;
 
 /// The job `a`, after which only a repaired run skips the jobs `b` and `c`.
@@ -99,36 +100,72 @@ fn fewer_repetitions_do_not_evade_a_cancellation() {
     assert_eq!(harness.active(), ["p", "z"]);
 }
 
-#[test]
-fn messages_that_are_released_together_keep_their_variables() {
+/// An instance that had handled four messages on the boundary of its scope, one after the other.
+fn with_four_notes() -> (Harness, Key) {
     let scope = ProcessBuilder::new("p").start().sub_process("scope");
     let process = with_shortcut(scope.start_at("inner"))
         .leave()
+        .service_task("z", "z")
         .message_boundary("noted", "scope", "m", "=id")
         .non_interrupting()
         .exclusive_gateway("on-the-way")
         .service_task("note", "note")
         .input("=m", "own");
-    // Either the scope ends, or the job `b` does before the handlers.
-    for jobs in [
-        &[("a", r#"{"repaired":true}"#)][..],
-        &[("a", "{}"), ("b", "{}")],
-    ] {
-        let (mut harness, instance) = created(&process, r#"{"id":"k"}"#);
-        let point = Point::now(&harness, instance);
-        give(&mut harness, "job a");
-        for number in 1..=4 {
-            harness.publish("m", "k", &format!(r#"{{"m":{number}}}"#));
-            give(&mut harness, "job note");
-        }
-        point.rewind(&mut harness, before_job("a"));
-        for (job, result) in jobs {
-            harness.work(job, result);
-        }
-        let notes = harness.activate("note", 5).into_iter();
-        let own = notes.flat_map(|(_, job)| harness.variables(Key(job.element_instance_key)));
-        assert_eq!(Vec::from_iter(own), ["own=1", "own=2", "own=3", "own=4"]);
+    let (mut harness, instance) = created(&process, r#"{"id":"k"}"#);
+    let point = Point::now(&harness, instance);
+    give(&mut harness, "job a");
+    for number in 1..=4 {
+        harness.publish("m", "k", &format!(r#"{{"m":{number}}}"#));
+        give(&mut harness, "job note");
     }
+    point.rewind(&mut harness, before_job("a"));
+    (harness, instance)
+}
+
+#[test]
+fn messages_that_newer_work_releases_together_keep_their_variables() {
+    let (mut harness, _) = with_four_notes();
+    give(&mut harness, "job a");
+    give(&mut harness, "job b");
+    let notes = harness.activate("note", 5).into_iter();
+    let own = notes.flat_map(|(_, job)| harness.variables(Key(job.element_instance_key)));
+    assert_eq!(Vec::from_iter(own), ["own=1", "own=2", "own=3", "own=4"]);
+}
+
+#[test]
+fn a_scope_waits_for_the_handlers_that_had_preceded_its_messages() {
+    let (mut harness, instance) = with_four_notes();
+    harness.work("a", r#"{"repaired":true}"#);
+    for number in 1..=3 {
+        // A rewind to this state keeps the postponed completion.
+        let again = Rewind {
+            again: true,
+            ..before_job("note")
+        };
+        Point::now(&harness, instance).rewind(&mut harness, again);
+        assert_eq!(harness.active(), ["p", "scope", "note"]);
+        let own = harness.variables(harness.key_of("note"));
+        assert_eq!(own, [format!("own={number}")]);
+        give(&mut harness, "job note");
+    }
+    assert_eq!(harness.active(), ["p", "note", "z"]);
+}
+
+#[test]
+fn a_scope_does_not_wait_for_a_timer_that_had_preceded_its_message() {
+    let process = interruptible(with_shortcut)
+        .timer_boundary("reminder", "scope", "timeDuration", "PT1H")
+        .non_interrupting()
+        .end();
+    let (mut harness, instance) = created(&process, r#"{"id":"k"}"#);
+    let point = Point::now(&harness, instance);
+    give(&mut harness, "job a");
+    // Fired early, so that it is not overdue after the rewind.
+    super::messages::fire_timer(&mut harness);
+    give(&mut harness, "n");
+    point.rewind(&mut harness, before_job("a"));
+    harness.work("a", r#"{"repaired":true}"#);
+    assert_eq!(harness.active(), ["p", "z"]);
 }
 
 #[test]

@@ -1,0 +1,76 @@
+//! Postpones the completion of a scope until it has received the restored messages that are older.
+//!
+//! **Invariant**: a completion stays postponed only while steps, a job or a user task are left, and is
+//! tried again after each change of the instance. A timer, a signal or a condition may never occur
+//! again, so the messages do not wait for those here.
+
+use skep_protocol::{Command, Key};
+
+use super::{Pending, expect, first_after, precede_once, reject_as_postponed, turns};
+use crate::behaviours::lifecycle;
+use crate::instances::ElementInstance;
+use crate::past::Work;
+use crate::processing::{Processing, Result};
+use crate::tables::element_instances::ElementState;
+use crate::tables::{process_message_subscriptions as subscriptions, turns as table};
+
+/// Rejects and stores the command, if it would close the subscription of a message that it had not
+/// preceded. Returns whether it did.
+pub(crate) fn postpone(
+    p: &mut Processing,
+    command: &Command,
+    scope: &ElementInstance,
+) -> Result<bool> {
+    let owner = Key(scope.given.as_ref().map_or(0, |given| given.inbox));
+    let id = (owner.0 > 0).then(|| Work::completion(&scope.element().id, scope.element_type()));
+    let Some(id) = id.flatten() else {
+        return Ok(false);
+    };
+    let end = first_after(p, owner, &id)?;
+    for (key, subscription) in subscriptions::of(p.txn, scope.key)? {
+        if subscription.state != subscriptions::CLOSING {
+            expect(p, key, &subscription)?;
+        }
+    }
+    let own = p
+        .deliveries
+        .pending
+        .iter()
+        .filter(|it| it.element == scope.key);
+    let Some(oldest) = own
+        .map(Pending::rank)
+        .filter(|it| (1..end).contains(it))
+        .min()
+    else {
+        return Ok(false);
+    };
+    let is_postponed =
+        oldest >= turns::first_held_by_tasks(p, owner)? || precede_once(p, scope.key, &id)?;
+    if is_postponed {
+        reject_as_postponed(p, command);
+        table::postpone(p.txn, owner, command);
+        p.remembered.any_turns = Some(true);
+    }
+    Ok(is_postponed)
+}
+
+/// Schedules the postponed completions of the instances that have changed, and have no steps left.
+pub(super) fn repeat(p: &mut Processing) -> Result<()> {
+    for owner in std::mem::take(&mut p.deliveries.changed) {
+        let postponed = table::postponed(p.txn, owner)?;
+        if postponed.is_empty() || turns::has_steps(p, owner)? {
+            continue;
+        }
+        for (key, _) in postponed {
+            table::remove_postponed(p.txn, owner, key);
+            // Whatever has begun in it meanwhile schedules the completion when it ends.
+            let is_ready =
+                |it: &ElementInstance| it.state == ElementState::Activated && it.is_idle();
+            if let Some(scope) = p.instance(key)?.filter(is_ready) {
+                p.tenant.clone_from(&scope.process.tenant);
+                lifecycle::schedule_completion(p, &scope);
+            }
+        }
+    }
+    Ok(())
+}
