@@ -9,7 +9,7 @@ use prost::Message;
 use skep_bpmn::builder::ProcessBuilder;
 use skep_engine::Replayer;
 use skep_engine::past::{Draft, PastInstance, PastRewind, Since, Underway};
-use skep_engine::tables::element_instances::{ElementState, StoredElementInstance};
+use skep_engine::tables::element_instances::ElementState;
 use skep_engine::tables::prefix;
 use skep_protocol::values::{self, BatchItemResult, BatchOperationType, Rewind, RewindPoint};
 use skep_protocol::{
@@ -100,20 +100,6 @@ impl Point {
             .unwrap()
             .key
     }
-}
-
-/// Whether the completion of a scope waits for a restored message, and that for a task.
-pub fn is_postponed(harness: &Harness, scope: i64) -> bool {
-    let has_task = |it: &StoredElementInstance| it.job_key > 0 || it.user_task_key > 0;
-    let is_meant = |(key, _): &(Vec<u8>, _)| {
-        let mut fields = KeyReader::new(key);
-        (fields.i64(), fields.u32()).1 == 3 && fields.i64() == scope
-    };
-    harness
-        .content(prefix::TURNS..=prefix::TURNS)
-        .iter()
-        .any(is_meant)
-        && harness.element_instances().values().any(has_task)
 }
 
 fn before_job(job_type: &str) -> Rewind {
