@@ -389,11 +389,12 @@ fn facts_survive_in_a_later_backup_without_the_archive() {
     for is_manifest_damaged in [false, true] {
         let mut place = Place::new(1);
         place.serve_rest();
-        let broker = place.start();
+        let mut broker = place.start();
         let customers = Customers::create(&place);
         place.take_backup(1);
         let before = customers.erase(&place);
         place.take_backup(2);
+        broker.line(SECOND_MANIFEST);
         broker.kill();
         if is_manifest_damaged {
             std::fs::write(&backup_files(&place, "2/manifest.json")[0], "damaged").unwrap();
@@ -437,12 +438,15 @@ fn facts_survive_the_damage_of_the_newest_backup() {
     }
 }
 
+/// A backup is complete with the manifests of its partitions, and gets its own just afterwards.
+const SECOND_MANIFEST: &str = "the backup of all partitions is complete backup=2";
+
 #[test]
 fn a_damaged_manifest_does_not_hide_later_facts_silently() {
     for manifest in ["2/manifest.json", "2/partition-00001.json"] {
         let mut place = Place::new(1);
         secure(&mut place);
-        let broker = place.start();
+        let mut broker = place.start();
         let root = User(&place, "root", "first");
         root.signs_in();
         root.does(&[
@@ -450,6 +454,7 @@ fn a_damaged_manifest_does_not_hide_later_facts_silently() {
             "identity tenant create north",
             "backup take 2 --wait",
         ]);
+        broker.line(SECOND_MANIFEST);
         broker.kill();
         std::fs::write(&backup_files(&place, manifest)[0], "damaged").unwrap();
         place.lose_data();
@@ -467,9 +472,10 @@ fn a_damaged_manifest_does_not_hide_later_facts_silently() {
 fn the_preview_of_an_empty_cluster_names_lost_facts() {
     let mut place = Place::new(1);
     place.unset("ZEEBE_BROKER_DATA_BACKUP_ONEMPTYSTART");
-    let broker = place.start();
+    let mut broker = place.start();
     place.take_backup(1);
     place.take_backup(2);
+    broker.line(SECOND_MANIFEST);
     broker.kill();
     let manifests = backup_files(&place, "2/partition-00001.json");
     std::fs::write(&manifests[0], "damaged").unwrap();

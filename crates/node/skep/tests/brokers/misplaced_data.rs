@@ -11,6 +11,7 @@ use crate::common::cluster::{Cluster, await_ready, begin};
 use crate::common::orders::{create, deploy, each_once};
 use crate::common::restorable::files_below;
 use crate::common::{PAUSE, Place, SKEP, TIMEOUT};
+use crate::sinks::servers::eventually;
 
 /// Waits until the broker's health report contains `text`.
 #[track_caller]
@@ -240,9 +241,14 @@ fn nothing_is_restored_under_a_running_broker() {
     let (code, said) = place.fails(&["restore", "--backupId=1"]);
     assert_eq!(code, 40, "{said}");
     assert!(said.contains("a broker is running on it"), "{said}");
-    empty(&place);
-    let (code, said) = place.fails(&["restore", "--backupId=1"]);
-    assert_eq!(code, 47, "{said}");
+    // The broker may write its control file once more.
+    let said = eventually(|| {
+        empty(&place);
+        match place.fails(&["restore", "--backupId=1"]) {
+            (47, said) => Ok(said),
+            (code, said) => Err(format!("{code}: {said}")),
+        }
+    });
     assert!(said.contains("Stop the broker"), "{said}");
     let second = place.command(SKEP).arg("broker").output().unwrap();
     assert_eq!(second.status.code(), Some(3), "nor does another one start");
