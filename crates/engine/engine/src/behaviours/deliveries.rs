@@ -8,7 +8,7 @@
 //!   arrives in the evaluation that opens its subscription or ends that work.
 //! - If it has a subscription, no other work and no message overtakes it ([`precede`]).
 //! - The scope of its subscription does not complete before it ([`completions`]).
-//! - One that is left when the instance completes is in the audit log ([`leftovers`]).
+//! - One that is left when the instance ends is in the audit log ([`leftovers`]).
 
 pub(crate) mod completions;
 pub(crate) mod leftovers;

@@ -195,9 +195,6 @@ pub(crate) fn completed_along(
 
 /// Writes ELEMENT_COMPLETED of a process instance.
 pub(crate) fn process_completed(p: &mut Processing, instance: &ElementInstance) -> Result<()> {
-    if instance.has_inbox() {
-        super::deliveries::leftovers::audit(p, instance)?;
-    }
     end(p, instance, ProcessInstanceIntent::ElementCompleted)
 }
 
@@ -492,6 +489,9 @@ pub(crate) fn instance_ended(
     instance: &ElementInstance,
     variables: Option<String>,
 ) -> Result<Option<Key>> {
+    if instance.has_inbox() {
+        super::deliveries::leftovers::audit(p, instance)?;
+    }
     release(p, instance)?;
     calls::ended(p, instance, variables)
 }

@@ -594,7 +594,7 @@ fn a_new_message_follows_a_held_one_and_an_unused_one_is_audited() {
     work(port, ("price", "sound"), 12, &json!({"repaired": true}));
     eventually(|| {
         let told = place.skep(&["audit", "--action", "REDELIVER_MESSAGES"]);
-        let entries = told.matches("Completed without these messages: 1 approved");
+        let entries = told.matches("Ended without these messages: 1 approved");
         (entries.count() == 12).then_some(()).ok_or(told)
     });
 }

@@ -4,7 +4,7 @@
 //! tried again after each change of the instance. A timer, a signal or a condition may never occur
 //! again, so the messages do not wait for those here.
 
-use skep_protocol::{Command, Key};
+use skep_protocol::{Command, Feature, Key};
 
 use super::{Pending, expect, first_after, precede_once, reject_as_postponed, turns};
 use crate::behaviours::lifecycle;
@@ -12,7 +12,7 @@ use crate::instances::ElementInstance;
 use crate::past::Work;
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::ElementState;
-use crate::tables::{process_message_subscriptions as subscriptions, turns as table};
+use crate::tables::{process_message_subscriptions as subscriptions, suspensions, turns as table};
 
 /// Rejects and stores the command, if it would close the subscription of a message that it had not
 /// preceded. Returns whether it did.
@@ -26,17 +26,27 @@ pub(crate) fn postpone(
     let Some(id) = id.flatten() else {
         return Ok(false);
     };
-    let end = first_after(p, owner, &id)?;
-    for (key, subscription) in subscriptions::of(p.txn, scope.key)? {
+    // A resumption continues the steps before it opens the subscriptions again.
+    let is_resuming = p.supports(Feature::Rewinds)
+        && suspensions::get(p.txn, scope.process_instance_key)?.is_some();
+    let is_postponed = is_resuming || has_older_message(p, owner, scope.key, &id)?;
+    if is_postponed {
+        reject_as_postponed(p, command);
+        table::postpone(p.txn, owner, command);
+        p.remembered.any_turns = Some(true);
+    }
+    Ok(is_postponed)
+}
+
+/// Whether a message must arrive first. Delivers the oldest, unless it waits for a task.
+fn has_older_message(p: &mut Processing, owner: Key, scope: Key, id: &str) -> Result<bool> {
+    let end = first_after(p, owner, id)?;
+    for (key, subscription) in subscriptions::of(p.txn, scope)? {
         if subscription.state != subscriptions::CLOSING {
             expect(p, key, &subscription)?;
         }
     }
-    let own = p
-        .deliveries
-        .pending
-        .iter()
-        .filter(|it| it.element == scope.key);
+    let own = p.deliveries.pending.iter().filter(|it| it.element == scope);
     let Some(oldest) = own
         .map(Pending::rank)
         .filter(|it| (1..end).contains(it))
@@ -44,14 +54,7 @@ pub(crate) fn postpone(
     else {
         return Ok(false);
     };
-    let is_postponed =
-        oldest >= turns::first_held_by_tasks(p, owner)? || precede_once(p, scope.key, &id)?;
-    if is_postponed {
-        reject_as_postponed(p, command);
-        table::postpone(p.txn, owner, command);
-        p.remembered.any_turns = Some(true);
-    }
-    Ok(is_postponed)
+    Ok(oldest >= turns::first_held_by_tasks(p, owner)? || precede_once(p, scope, id)?)
 }
 
 /// Schedules the postponed completions of the instances that have changed, and have no steps left.

@@ -1,4 +1,4 @@
-//! Accounts for the restored messages that an instance has not received again when it completes.
+//! Accounts for the restored messages that an instance has not received again when it ends.
 
 use std::collections::BTreeMap;
 
@@ -36,7 +36,7 @@ pub(crate) fn audit(p: &mut Processing, root: &ElementInstance) -> Result<()> {
         "entityKey": root.key.0, "processInstanceKey": root.key.0,
         "rootProcessInstanceKey": root.key.0, "tenantId": root.process.tenant.id(),
         "processDefinitionKey": root.process.key.0, "processDefinitionId": &*root.element().id,
-        "entityDescription": format!("Completed without these messages: {}", parts.join(", ")),
+        "entityDescription": format!("Ended without these messages: {}", parts.join(", ")),
     });
     let fields = fields.to_string();
     let entry = AuditEntry { key: 0, fields };

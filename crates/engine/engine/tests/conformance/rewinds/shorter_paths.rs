@@ -2,12 +2,12 @@
 
 use skep_bpmn::builder::ProcessBuilder;
 use skep_protocol::values::Rewind;
-use skep_protocol::{AuditEntryIntent, Key};
+use skep_protocol::{AuditEntryIntent, Key, Record, RecordValue};
 
 use super::messages::{give, interruptible, rewound};
 use super::{Point, before_job};
 use crate::harness::Harness;
-use crate::helpers::created;
+use crate::helpers::{created, resume, suspend};
 
 /// The job `a`, after which only a repaired run skips the jobs `b` and `c`.
 fn with_shortcut(process: ProcessBuilder) -> ProcessBuilder {
@@ -149,6 +149,36 @@ fn a_scope_waits_for_the_handlers_that_had_preceded_its_messages() {
         give(&mut harness, "job note");
     }
     assert_eq!(harness.active(), ["p", "note", "z"]);
+}
+
+#[test]
+fn a_resumption_does_not_complete_a_scope_before_its_messages() {
+    let (mut harness, instance) = with_four_notes();
+    harness.work("a", r#"{"repaired":true}"#);
+    for _ in 1..=3 {
+        suspend(&mut harness, instance).unwrap();
+        resume(&mut harness, instance).unwrap();
+        assert_eq!(harness.active(), ["p", "scope", "note"]);
+        give(&mut harness, "job note");
+    }
+    assert_eq!(harness.active(), ["p", "note", "z"]);
+}
+
+#[test]
+fn a_cancellation_names_the_unused_messages_in_the_audit_log() {
+    let (mut harness, instance) = with_four_notes();
+    harness.cancel(instance).unwrap();
+    let entries = harness.events(AuditEntryIntent::Created);
+    let [
+        Record {
+            value: RecordValue::AuditEntry(entry),
+            ..
+        },
+    ] = entries[..]
+    else {
+        panic!("{entries:?}");
+    };
+    assert!(entry.fields.contains("Ended without these messages: 4 m"));
 }
 
 #[test]
