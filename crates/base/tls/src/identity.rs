@@ -15,7 +15,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 use crate::crypto_provider;
 use crate::current::Current;
 use crate::expiry::expires_at;
-use crate::provider::ticketer;
+use crate::provider::{server_provider, ticketer};
 
 /// The files of a server, or of a node, which is both server and client.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -128,7 +128,7 @@ impl Acceptor {
     }
 
     fn read(identity: &Identity, protocol: Protocol) -> Result<TlsAcceptor, TlsError> {
-        let provider = crypto_provider();
+        let provider = server_provider();
         let (certificate, key) = (&*identity.certificate_chain, &*identity.private_key);
         let (chain, secret) = own(certificate, key)?;
         let unusable = |error| unusable(certificate, key, &error);

@@ -2,13 +2,27 @@
 
 use std::sync::Arc;
 
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
+use rustls::crypto::{CryptoProvider, SupportedKxGroup, ring};
 use rustls::server::ProducesTickets;
 
 /// The cipher suites and key exchanges.
-#[expect(deprecated, reason = "see docs/internals/decisions/build-profiles.md")]
 pub fn crypto_provider() -> Arc<CryptoProvider> {
-    Arc::new(ring::default_provider())
+    with_groups(vec![X25519, SECP256R1, SECP384R1])
+}
+
+/// The same for a server. rustls would choose P-384 with every client, which takes several times the
+/// CPU time of all else in a handshake, and mostly another round trip.
+pub(crate) fn server_provider() -> Arc<CryptoProvider> {
+    with_groups(vec![X25519, SECP256R1])
+}
+
+#[expect(deprecated, reason = "see docs/internals/decisions/build-profiles.md")]
+fn with_groups(kx_groups: Vec<&'static dyn SupportedKxGroup>) -> Arc<CryptoProvider> {
+    Arc::new(CryptoProvider {
+        kx_groups,
+        ..ring::default_provider()
+    })
 }
 
 /// Encrypts session tickets, with random keys that it replaces every six hours.

@@ -376,6 +376,9 @@ async fn only_a_client_without_a_certificate_resumes_its_session() {
         let stream = TcpStream::connect(address).await.unwrap();
         let name = ServerName::try_from("localhost").unwrap();
         let stream = first.connect(name, stream).await.unwrap();
-        assert_eq!(stream.get_ref().1.handshake_kind(), Some(expected));
+        let session = stream.get_ref().1;
+        assert_eq!(session.handshake_kind(), Some(expected));
+        let group = session.negotiated_key_exchange_group().unwrap();
+        assert_eq!(group.name(), rustls::NamedGroup::X25519);
     }
 }
