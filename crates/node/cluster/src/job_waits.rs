@@ -103,7 +103,7 @@ impl LocalPartitions {
         async move {
             let local = &registered.local;
             let timeout = Duration::from_millis(wait.wanted.timeout.unsigned_abs());
-            let found = match local.await_jobs(&wait, withdrawal).await {
+            let found = match local.await_jobs(&wait, false, withdrawal).await {
                 Ok(found) => if_responsive(local, from, found, timeout, probe).await,
                 Err(error) => Err(error),
             };
@@ -116,6 +116,7 @@ impl LocalPartitions {
     pub(crate) async fn await_jobs(
         &self,
         wait: &JobWait,
+        is_local: bool,
         withdrawal: Withdrawal,
     ) -> Result<JobsFound, BrokerError> {
         let mut withdrawal = withdrawal.fuse();
@@ -127,7 +128,7 @@ impl LocalPartitions {
         while asked <= 2 * self.partitions.iter().len() {
             let (mut waiting, assignment) = self.requests.begin_unassigned();
             let request = waiting.id;
-            let parking = waiters.park(wait, request, arrival, &mut self.led());
+            let parking = waiters.park(wait, request, (arrival, is_local), &mut self.led());
             let (begun, result) = match parking {
                 Parking::Refused => return Err(unavailable("the activation cannot wait here")),
                 Parking::Ask(partition) => {

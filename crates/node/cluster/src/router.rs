@@ -516,7 +516,7 @@ impl JobWaits for Router {
     ) -> BoxFuture<'_, Result<JobsFound, BrokerError>> {
         Box::pin(async move {
             let found = match node == self.own {
-                true => self.local.await_jobs(&wait, withdrawal).await?,
+                true => self.local.await_jobs(&wait, true, withdrawal).await?,
                 false => self.await_jobs_at(node, wait, withdrawal).await?,
             };
             if let Some(job) = found.batch.jobs.first() {

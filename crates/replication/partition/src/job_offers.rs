@@ -32,6 +32,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 job_type: job_type.into(),
                 new: Vec::new(),
                 has_older: true,
+                has_served: false,
             }));
         }
     }
@@ -87,7 +88,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
                 .iter()
                 .position(|one| one.job_type == group.job_type);
             let mut offer = known.map_or_else(Offer::default, |place| self.offers.remove(place));
-            offer.job_type = group.job_type;
+            (offer.job_type, offer.has_served) = (group.job_type, false);
             offer
                 .new
                 .retain(|new| new.tenant != group.tenant || new.process_id != group.process_id);
@@ -116,6 +117,7 @@ impl<C: Consensus, E: Effects> Replica<C, E> {
             let offer = &self.offers[place];
             let is_blocked = match waiters.claim(partition, offer, can_take) {
                 Claim::Waiter(request, wanted, scope) => {
+                    self.offers[place].has_served = true;
                     self.effects.waiter_claimed(request);
                     #[cfg(feature = "testkit")]
                     let scope = match self.testkit.faults.tenant_leak {

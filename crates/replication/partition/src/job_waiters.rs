@@ -17,7 +17,10 @@ use skep_protocol::node_message::JobWait;
 use skep_protocol::values::JobBatch;
 use skep_protocol::{Name, PartitionId, RequestId, Tenant};
 
-use crate::limits::{DRAINED_MARKS_MAX, JOB_WAITERS_MAX, WAITED_TYPE_BYTES_MAX, WAITED_TYPES_MAX};
+use crate::limits::{
+    DRAINED_MARKS_MAX, JOB_WAITERS_MAX, LOCAL_WAITER_DISTANCE_MAX, OVERTAKINGS_MAX,
+    WAITED_TYPE_BYTES_MAX, WAITED_TYPES_MAX,
+};
 
 /// Which jobs of a type a partition is known not to have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,6 +50,8 @@ pub(crate) struct Offer {
     pub new: Vec<NewJobs>,
     /// Whether there may be jobs of any process, as after an election.
     pub has_older: bool,
+    /// Whether a waiter was claimed since the last new job, so that the next may find none.
+    pub has_served: bool,
 }
 
 /// The new jobs of one process in an [`Offer`].
@@ -98,11 +103,14 @@ struct Line {
     marks: BTreeMap<(PartitionId, usize), Mark>,
     /// The partition that was asked last. They take turns, so that no backlog starves another.
     asked: Option<PartitionId>,
+    /// How often in a row a local waiter was served before an older one.
+    overtaken: u8,
 }
 
 #[derive(Debug)]
 struct Waiter {
     arrival: u64,
+    is_local: bool,
     request: RequestId,
     wanted: JobBatch,
     scope: JobScope,
@@ -155,13 +163,13 @@ impl JobWaiters {
     }
 
     /// Parks an activation, unless a partition may have jobs for it. Waiters are served in the order
-    /// of `arrival`. `led` must look up the roles lazily: it is read under the lock, which orders it
-    /// with the start of a new leader.
+    /// of `arrival`, but those of this node's own gateway are preferred. `led` must look up the roles
+    /// lazily: it is read under the lock, which orders it with the start of a new leader.
     pub fn park(
         &self,
         wait: &JobWait,
         request: RequestId,
-        arrival: u64,
+        (arrival, is_local): (u64, bool),
         led: &mut dyn Iterator<Item = PartitionId>,
     ) -> Parking {
         let wanted = &wait.wanted;
@@ -185,6 +193,7 @@ impl JobWaiters {
             place,
             Waiter {
                 arrival,
+                is_local,
                 request,
                 wanted,
                 scope: wait.scope.clone(),
@@ -254,22 +263,44 @@ impl JobWaiters {
         table.marks += 1;
     }
 
-    /// Takes the first waiter for which the offer may have jobs. If none is taken, the jobs that may be
-    /// left lower the partition's marks.
+    /// Takes a waiter for which the offer may have jobs: the first, or a local one, whose calls need
+    /// no forwarding. If none is taken, the jobs that may be left lower the partition's marks.
     pub(crate) fn claim(&self, partition: PartitionId, offer: &Offer, can_take: bool) -> Claim {
         let mut table = self.table();
         let Some(line) = table.lines.get_mut(&*offer.job_type) else {
             return Claim::Nobody;
         };
-        let first = line.waiters.iter().position(|one| {
+        let is_served = |one: &Waiter| {
             let may_get = |new: &NewJobs| {
                 new.drained < Drained::by(&one.wanted)
                     && one.scope.includes(&new.tenant, &new.process_id)
             };
             offer.new.iter().any(may_get)
                 || offer.has_older && line.may_have(partition, &one.wanted, &one.scope)
-        });
-        if can_take && let Some(waiter) = first.and_then(|place| line.waiters.remove(place)) {
+        };
+        let first = line.waiters.iter().position(is_served);
+        let local = first
+            .filter(|_| !offer.has_served && line.overtaken < OVERTAKINGS_MAX)
+            .and_then(|first| {
+                let mut near = line
+                    .waiters
+                    .iter()
+                    .zip(0..)
+                    .skip(first)
+                    .take(LOCAL_WAITER_DISTANCE_MAX);
+                near.find(|(one, _)| one.is_local && is_served(one))
+                    .map(|(_, place)| place)
+            });
+        let chosen = local.or(first);
+        if can_take && let Some(waiter) = chosen.and_then(|place| line.waiters.remove(place)) {
+            // A turn without a job must not count as that of the oldest waiter.
+            if !offer.has_served {
+                line.overtaken = if chosen == first {
+                    0
+                } else {
+                    line.overtaken + 1
+                };
+            }
             table.waiters -= 1;
             return Claim::Waiter(waiter.request, waiter.wanted, waiter.scope);
         }

@@ -201,3 +201,10 @@ pub const LOSS_REPORTED_MS: i64 = 7 * 24 * 60 * 60 * 1_000;
 /// Keys that a deployment skips at most while a loss is not ruled out. Definitions are few, so this
 /// makes a collision unlikely, and it is far below the distance between two key floors.
 pub const DEPLOYMENT_KEYS_SKIPPED_MAX: u64 = 1 << 20;
+
+/// How often in a row a waiter of the leader's own node is served before the oldest one. So that
+/// is first for at least every fourth batch with new jobs.
+pub const OVERTAKINGS_MAX: u8 = 3;
+
+/// Waiters among which such a local one is sought, under the lock that all partitions share.
+pub const LOCAL_WAITER_DISTANCE_MAX: usize = 64;

@@ -119,7 +119,7 @@ async fn waits_for_jobs_end_with_the_lease() {
     let (_kept, withdrawal) = oneshot::channel();
     tokio::select! {
         () = local.watch_lease() => unreachable!(),
-        ended = timeout(LEASE, local.await_jobs(&wait, withdrawal)) => {
+        ended = timeout(LEASE, local.await_jobs(&wait, true, withdrawal)) => {
             assert!(matches!(ended, Ok(Err(BrokerError::NotActive { .. }))));
         }
     }

@@ -37,7 +37,12 @@ fn park_among(led: u32, waiters: &JobWaiters, number: u64, wanted: JobBatch) -> 
         wanted,
         only_new: false,
     };
-    waiters.park(&wait, id(number), number, &mut (1..=led).map(PartitionId))
+    waiters.park(
+        &wait,
+        id(number),
+        (number, false),
+        &mut (1..=led).map(PartitionId),
+    )
 }
 
 fn park(waiters: &JobWaiters, number: u64, jobs: i32) -> Parking {
@@ -112,6 +117,39 @@ fn waiters_are_served_by_arrival_until_no_job_is_left() {
         [None, Some(2), Some(1), None]
     );
     assert_eq!(waiters.waiting(), 1);
+}
+
+#[test]
+fn local_waiters_overtake_the_oldest_one_three_times_in_a_row() {
+    // After a waiter that has got all it wanted, another one is claimed in vain.
+    for most in [5, 1] {
+        let (mut place, waiters) = drained();
+        let wait = JobWait {
+            scope: Default::default(),
+            wanted: wanted(most),
+            only_new: true,
+        };
+        let park = |arrival: u64, request: u64| {
+            let led = &mut [PartitionId(1)].into_iter();
+            waiters.park(&wait, id(request), (arrival, arrival > 2), led);
+            (arrival, request)
+        };
+        let mut parked = Vec::from_iter((1..=7).map(|arrival| park(arrival, arrival)));
+        let mut served = Vec::new();
+        while !parked.is_empty() {
+            place.create();
+            let answered = |(arrival, request)| match jobs(&place, request) {
+                None => Some((arrival, request)),
+                Some(0) => Some(park(arrival, request + 10)),
+                Some(_) => {
+                    served.push(arrival);
+                    None
+                }
+            };
+            parked = parked.into_iter().filter_map(answered).collect();
+        }
+        assert_eq!(served, [3, 4, 5, 1, 6, 7, 2], "{most}");
+    }
 }
 
 #[test]
@@ -248,7 +286,12 @@ fn new_jobs_concern_only_the_scopes_that_include_them() {
             wanted: wanted(1),
             only_new: false,
         };
-        waiters.park(&wait, id(number), number, &mut [PartitionId(1)].into_iter())
+        waiters.park(
+            &wait,
+            id(number),
+            (number, false),
+            &mut [PartitionId(1)].into_iter(),
+        )
     };
     for (scope, number) in scopes.iter().zip(0..) {
         assert_eq!(park(number), ASK);

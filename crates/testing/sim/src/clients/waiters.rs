@@ -57,7 +57,8 @@ impl World {
                     .then_some(one.id)
             });
             let waiters = &self.partitions[partition].hosts[node].waiters;
-            if let Parking::Ask(id) = waiters.park(&wait, request, request.request, &mut led) {
+            let arrival = (request.request, request.request.is_multiple_of(2));
+            if let Parking::Ask(id) = waiters.park(&wait, request, arrival, &mut led) {
                 let command = wait.scope.activate(wait.wanted);
                 self.schedule(0, Step::Command(id.0 as usize - 1, command, request));
             }
