@@ -148,6 +148,8 @@ kinds! {
         run "skep incidents";
     JobsWaiting, "JOBS_WAITING", Notice,
         "Start workers for that type, or check their permissions and tenants. 'skep workers' shows whether the type is paused.";
+    Bottleneck, "BOTTLENECK", Notice,
+        "More CPUs do not help. The metric skep_busy_seconds_total shows how close the other parts are to their limit.";
     ExporterFailing, "EXPORTER_FAILING", Notice,
         "Check the sink; 'skep exporters' has the details.",
         run "skep exporters";

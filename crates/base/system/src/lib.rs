@@ -2,6 +2,7 @@
 //! memory and shutdown. Also back-off, rate limits and histograms of durations.
 
 pub mod backoff;
+pub mod busy;
 pub mod clock;
 pub mod cluster_clock;
 pub mod disk;

@@ -38,7 +38,11 @@ pub fn open_files() -> Option<u64> {
 
 /// User and system time of all threads.
 pub fn cpu_time() -> Option<Duration> {
-    let stat = fs::read_to_string("/proc/self/stat").ok()?;
+    cpu_time_in(&fs::read_to_string("/proc/self/stat").ok()?)
+}
+
+/// The same in the file `stat` of a process or thread.
+pub(crate) fn cpu_time_in(stat: &str) -> Option<Duration> {
     let ticks = stat.rsplit_once(") ")?.1.split(' ').skip(11).take(2);
     let ticks: u64 = ticks.map(|it| it.parse::<u64>().ok()).sum::<Option<_>>()?;
     // USER_HZ is 100 on all supported architectures.

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 
 use antidote::{Mutex, MutexGuard};
+use skep_system::busy::Meter;
 
 /// Polls in a row, after which other tasks get their turn. A request and its answer need three.
 const POLLS_MAX: usize = 8;
@@ -40,12 +41,13 @@ impl Wake for Relay {
     }
 }
 
-/// Runs a future, and polls it again at once if it is woken during a poll.
-pub async fn repolling<F: Future>(future: F) -> F::Output {
-    let mut future = pin!(future);
+/// Runs a future, and polls it again at once if it is woken during a poll. Its busy time is metered
+/// under this name.
+pub async fn repolling<F: Future>(name: String, future: F) -> F::Output {
+    let (mut future, meter) = (pin!(future), Meter::new(name));
     let relay = Arc::new(Relay(Mutex::new(State::Woken)));
     let waker = Waker::from(Arc::clone(&relay));
-    poll_fn(|task| {
+    let mut poll = |task: &mut Context<'_>| {
         for _ in 0..POLLS_MAX {
             *relay.state() = State::Running;
             if let Poll::Ready(output) = future.as_mut().poll(&mut Context::from_waker(&waker)) {
@@ -59,8 +61,8 @@ pub async fn repolling<F: Future>(future: F) -> F::Output {
         }
         task.waker().wake_by_ref();
         Poll::Pending
-    })
-    .await
+    };
+    poll_fn(|task| meter.measure(|| poll(task))).await
 }
 
 #[cfg(test)]
@@ -81,7 +83,7 @@ mod tests {
             Poll::<()>::Pending
         });
         let waker = Waker::from(Arc::clone(&task));
-        let _ = pin!(repolling(future)).poll(&mut Context::from_waker(&waker));
+        let _ = pin!(repolling(String::new(), future)).poll(&mut Context::from_waker(&waker));
         let before = is_woken();
         wakers[0].wake_by_ref();
         (wakers.len(), before, is_woken())

@@ -11,6 +11,7 @@ mod erasure;
 pub mod history;
 pub mod metrics;
 mod pressure;
+mod serial_parts;
 mod stalls;
 mod syncs;
 
@@ -67,6 +68,7 @@ async fn observe(router: &Router, broker: Option<&BrokerParts>) {
     let (mut syncs, mut pressure) = (syncs::Syncs::default(), pressure::Pressure::default());
     let (mut cpu, mut admitted) = (cpu::Cpu::new(), 0);
     let mut stalls = stalls::Stalls::default();
+    let (mut parts, mut cpu_of_parts) = (serial_parts::SerialParts::default(), cpu::Cpu::new());
     let (mut findings, mut erasure) =
         (conditions::Findings::default(), erasure::Erasure::default());
     loop {
@@ -96,6 +98,12 @@ async fn observe(router: &Router, broker: Option<&BrokerParts>) {
         }
         pressure.release_memory(local.node.budget.0);
         findings.check_node(router);
+        if parts.sample(now, || cpu_of_parts.is_saturated()) {
+            local.observations.lock().busy.clone_from(&parts.totals);
+        }
+        for cause in &parts.causes {
+            findings.add(Kind::Bottleneck, cause.clone());
+        }
         let found = findings.conclude(now);
         local.observations.lock().conditions.clone_from(&found);
         let all = broker

@@ -592,6 +592,15 @@ impl Handler for NodeHandler {
     }
 
     /// Commands and jobs carry variables. Log entries and snapshots are compressed already.
+    /// One connection keeps up with fewer than eight CPUs, and shares its packets best.
+    fn lanes(&self) -> u8 {
+        let workers = tokio::runtime::Handle::current().metrics().num_workers();
+        match workers >= 8 && self.own.node < GATEWAY_MIN {
+            true => u8::try_from(workers / 4).unwrap_or(u8::MAX),
+            false => 0,
+        }
+    }
+
     fn compresses(&self, channel: Channel) -> bool {
         channel == REQUESTS || channel == ENVELOPES
     }

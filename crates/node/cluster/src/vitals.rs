@@ -98,6 +98,8 @@ pub struct Observed {
     /// Whether the clocks differ, without a majority for any.
     pub is_time_disputed: bool,
     pub waiting: BTreeMap<PartitionId, Waiting>,
+    /// The busy time of the threads and tasks that can use only one CPU, by name.
+    pub busy: BTreeMap<String, Duration>,
     pub conditions: Vec<Condition>,
 }
 

@@ -25,11 +25,12 @@ use tracing::debug;
 use crate::compression::READS_COMPRESSED;
 use crate::frame::{self, Channel, Frame, FrameError, Kind, LENGTH};
 use crate::hello::Identity;
+use crate::lanes::{self, Lanes};
 use crate::limits::{
     PAYLOAD_BYTES_MAX, PING_INTERVAL, READ_STEP, REQUESTS_SERVED_MAX, SERVED_BYTES_MAX,
     SILENCE_MAX, UNREAD_BYTES_MAX,
 };
-use crate::node::Handler;
+use crate::node::{Handler, Stream};
 use crate::outbox::{Outbox, Refused};
 use crate::pending::Pending;
 use crate::writer::{Compressed, Writer};
@@ -40,6 +41,9 @@ pub(crate) struct Connection {
     pub peer: Identity,
     /// The node that opened the connection.
     pub dialled_by: NodeId,
+    /// 0, or the number of the lane that it is.
+    pub number: u8,
+    pub lanes: Lanes,
     outbox: Outbox,
     compressed: Compressed,
     pending: Pending,
@@ -64,15 +68,21 @@ pub(crate) enum Ended {
     Frame(#[from] FrameError),
     #[error("nothing was received for {SILENCE_MAX:?}")]
     Silence,
-    #[error("it was replaced by another connection")]
+    #[error("it was replaced by another connection, or one of its lanes has ended")]
     Closed,
 }
 
 impl Connection {
     pub fn new(peer: Identity, dialled_by: NodeId) -> Connection {
+        Connection::lane(peer, dialled_by, 0)
+    }
+
+    pub fn lane(peer: Identity, dialled_by: NodeId, number: u8) -> Connection {
         Connection {
             peer,
             dialled_by,
+            number,
+            lanes: Lanes::default(),
             outbox: Outbox::default(),
             compressed: Compressed::default(),
             pending: Pending::default(),
@@ -147,10 +157,25 @@ impl Connection {
     pub fn close(&self) {
         self.outbox.close();
         self.pending.close();
+        self.lanes.all().for_each(|lane| lane.close());
     }
 
     pub fn is_closed(&self) -> bool {
         self.outbox.is_closed()
+    }
+
+    /// [Runs](Connection::run) on the halves of a stream.
+    pub async fn run_on(self: &Arc<Self>, stream: Stream, handler: &Arc<dyn Handler>) -> Ended {
+        match stream {
+            Stream::Plain(stream) => {
+                let (reader, writer) = stream.into_split();
+                self.run(reader, writer, handler).await
+            }
+            stream => {
+                let (reader, writer) = tokio::io::split(stream);
+                self.run(reader, writer, handler).await
+            }
+        }
     }
 
     /// Reads and writes until one of the two ends.
@@ -162,33 +187,38 @@ impl Connection {
     ) -> Ended {
         self.outbox
             .set_writer(Writer::new(writer, Arc::clone(&self.compressed)));
-        self.ping();
+        let ping = READS_COMPRESSED | lanes::offer(handler.lanes());
+        self.ping(ping);
         let both = async {
             tokio::select! {
-                ended = self.write() => ended,
+                ended = self.write(ping) => ended,
                 ended = self.read(reader, handler) => ended,
             }
         };
-        let ended = skep_tls::repolling(both).await;
+        let name = match self.number {
+            0 => format!("node-{}", self.peer.node),
+            _ => format!("lane-{}", self.peer.node),
+        };
+        let ended = skep_tls::repolling(name, both).await;
         self.close();
         ended.err().unwrap_or(Ended::Closed)
     }
 
-    async fn write(&self) -> Result<(), Ended> {
+    async fn write(&self, ping: u64) -> Result<(), Ended> {
         loop {
             let writing = poll_fn(|context| self.outbox.poll_write(context));
             if let Ok(ended) = timeout(PING_INTERVAL, writing).await {
                 return Ok(ended?);
             }
             if self.outbox.was_silent() {
-                self.ping();
+                self.ping(ping);
             }
         }
     }
 
-    fn ping(&self) {
+    fn ping(&self, id: u64) {
         // If the outbox is closed, the connection ends anyway.
-        let _ = self.send(Kind::Ping, Channel::new(0), READS_COMPRESSED, Bytes::new());
+        let _ = self.send(Kind::Ping, Channel::new(0), id, Bytes::new());
     }
 
     async fn read(
@@ -220,6 +250,7 @@ impl Connection {
         let node = self.peer.node;
         match frame.kind {
             Kind::Ping if frame.id & READS_COMPRESSED != 0 => {
+                self.lanes.agree(lanes::offer(handler.lanes()), frame.id);
                 for (number, channel) in (0..).zip(self.compressed.iter()) {
                     channel.store(handler.compresses(Channel::new(number)), Ordering::Relaxed);
                 }

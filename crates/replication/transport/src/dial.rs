@@ -15,6 +15,7 @@ use tracing::{debug, warn};
 use crate::connection::Connection;
 use crate::handshake::{self, Refusal};
 use crate::hello::{INQUIRY_INCARNATION, Identity, Mismatch};
+use crate::lanes;
 use crate::limits::{ADDRESSES_MAX, HANDSHAKE_TIMEOUT, REDIAL_MAX, REDIAL_MIN};
 use crate::node::{FirstDial, Shared, Stream, converse};
 use crate::peers::Presence;
@@ -84,7 +85,12 @@ pub(crate) async fn keep_connected(shared: Arc<Shared>, address: String, mut is_
                 complaint = None;
                 node = Some(connection.peer.node);
                 found(connection.peer.node);
-                converse(&shared, stream, Arc::new(connection), attempt.take()).await;
+                let first = Arc::new(connection);
+                tokio::select! {
+                    biased;
+                    () = converse(&shared, stream, Arc::clone(&first), attempt.take()) => {}
+                    () = lanes::keep(&shared, &address, &first) => {}
+                }
             }
             Err(Refusal::Mismatch(Mismatch::Itself, _)) => return found(shared.own.node),
             Err(Refusal::Connected(peer)) => {
@@ -135,7 +141,7 @@ fn complain(address: &str, refusal: &Refusal, said: &mut Option<String>) {
     *said = Some(text);
 }
 
-async fn connect(shared: &Shared, address: &str) -> Result<Stream, Refusal> {
+pub(crate) async fn connect(shared: &Shared, address: &str) -> Result<Stream, Refusal> {
     let stream = shared.network.connect(address).await?;
     shared.security.dialled(address, stream).await
 }
@@ -147,7 +153,7 @@ async fn inquire(shared: &Shared, address: &str) -> Option<Bytes> {
         incarnation: INQUIRY_INCARNATION,
         ..shared.identity()
     };
-    handshake::dial(&mut stream, &own, shared.secret())
+    handshake::dial(&mut stream, (&own, 0), shared.secret())
         .await
         .err()?;
     handshake::introduction(&mut stream).await
@@ -156,7 +162,8 @@ async fn inquire(shared: &Shared, address: &str) -> Option<Bytes> {
 async fn dial(shared: &Shared, address: &str) -> Result<(Stream, Connection), Refusal> {
     let attempt = async {
         let mut stream = connect(shared, address).await?;
-        let dialled = handshake::dial(&mut stream, &shared.identity(), shared.secret()).await;
+        let own = shared.identity();
+        let dialled = handshake::dial(&mut stream, (&own, 0), shared.secret()).await;
         if let Err(refusal @ Refusal::Mismatch(reason, peer)) = &dialled
             && refusal.is_introduced()
         {

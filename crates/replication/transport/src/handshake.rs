@@ -73,16 +73,16 @@ const CONNECTED: u8 = 1;
 const REFUSED: u8 = 2;
 
 /// The handshake of the dialling side: sends its identity, receives the peer's identity and its
-/// decision. Also returns the peer's `payload`.
+/// decision. Also returns the peer's `payload`. The lane of a first connection is 0.
 pub(crate) async fn dial<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
-    own: &Identity,
+    (own, lane): (&Identity, u8),
     secret: Option<&ClusterSecret>,
 ) -> Result<(Identity, Bytes), Refusal> {
-    let ours = own.hello(None, secret.map(|_| challenge()).transpose()?);
+    let ours = own.hello(None, secret.map(|_| challenge()).transpose()?, lane);
     put(stream, &ours).await?;
     let theirs = get(stream).await?;
-    let (peer, has_secret) = Identity::decode(theirs.clone())?;
+    let (peer, has_secret, _) = Identity::decode(theirs.clone())?;
     match secret {
         Some(secret) if has_secret => {
             let hellos = [&ours[..], &theirs];
@@ -120,7 +120,7 @@ pub(crate) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
     peers: &Peers,
     payload: &[u8],
 ) -> Result<Connection, Refusal> {
-    let peer = authenticate(stream, own, secret).await?;
+    let (peer, lane) = authenticate(stream, own, secret).await?;
     if let Err(mismatch) = own.check(&peer) {
         // Phrased from the peer's point of view: its own values are the other's to this node.
         let reason = peer.check(own).err().unwrap_or(mismatch.clone());
@@ -141,8 +141,12 @@ pub(crate) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
         return Err(Refusal::TooMany);
     }
     let dialled_by = peer.node;
-    let connection = Connection::new(peer, dialled_by);
-    if !peers.wants(&connection) {
+    let connection = Connection::lane(peer, dialled_by, lane);
+    let is_wanted = match lane {
+        0 => peers.wants(&connection),
+        _ => peers.first_of(&connection).is_some(),
+    };
+    if !is_wanted {
         put(stream, &verdict(CONNECTED, "")).await?;
         return Err(Refusal::Connected(connection.peer));
     }
@@ -157,10 +161,10 @@ async fn authenticate<S: AsyncRead + AsyncWrite + Unpin>(
     stream: &mut S,
     own: &Identity,
     secret: Option<&ClusterSecret>,
-) -> Result<Identity, Refusal> {
+) -> Result<(Identity, u8), Refusal> {
     let theirs = get(stream).await?;
-    let (peer, has_secret) = Identity::decode(theirs.clone())?;
-    let ours = own.hello(Some(&peer), secret.map(|_| challenge()).transpose()?);
+    let (peer, has_secret, lane) = Identity::decode(theirs.clone())?;
+    let ours = own.hello(Some(&peer), secret.map(|_| challenge()).transpose()?, 0);
     put(stream, &ours).await?;
     match secret {
         Some(secret) if has_secret => {
@@ -178,7 +182,7 @@ async fn authenticate<S: AsyncRead + AsyncWrite + Unpin>(
         }
         _ => {}
     }
-    Ok(peer)
+    Ok((peer, lane))
 }
 
 /// Reads the verdict and the introduction after such a refusal. Earlier releases send none.
@@ -250,7 +254,7 @@ mod tests {
         let (mut near, mut far) = tokio::io::duplex(1 << 16);
         let dialling = async move {
             let secret = secret(dialler.1);
-            dial(&mut near, &identity(dialler.0), secret.as_ref()).await
+            dial(&mut near, (&identity(dialler.0), 0), secret.as_ref()).await
         };
         let accepting = async move {
             let peers = Peers::new(NodeId(0), Arc::new(Nothing));

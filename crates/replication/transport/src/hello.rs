@@ -16,6 +16,8 @@ const VERSION: u16 = 1;
 const IS_RECORDED: [u8; 2] = [8, 1];
 /// The tag and length of field 2.
 const CHALLENGE: [u8; 2] = [18, size_of::<Challenge>() as u8];
+/// The tag of field 3, which a number below 128 follows.
+const LANE: u8 = 0x18;
 
 /// Standalone gateways draw random node ids from here on; brokers have lower ones.
 pub const GATEWAY_MIN: NodeId = NodeId(1 << 31);
@@ -207,16 +209,21 @@ impl Identity {
 
     /// The hello for a peer, if that is known. Earlier releases refuse one that says that the shape
     /// is recorded, so it does only where the shapes may differ.
-    pub(crate) fn hello(&self, peer: Option<&Identity>, challenge: Option<Challenge>) -> Bytes {
+    pub(crate) fn hello(
+        &self,
+        peer: Option<&Identity>,
+        challenge: Option<Challenge>,
+        lane: u8,
+    ) -> Bytes {
         let may_differ = peer.map_or(self.shape.is_changed, |peer| {
             peer.node < GATEWAY_MIN && peer.shape.numbers() != self.shape.numbers()
         });
         let mut told = self.clone();
         told.shape.is_recorded &= may_differ;
-        told.encode(challenge)
+        told.encode(challenge, lane)
     }
 
-    fn encode(&self, challenge: Option<Challenge>) -> Bytes {
+    fn encode(&self, challenge: Option<Challenge>, lane: u8) -> Bytes {
         let mut out = BytesMut::new();
         out.put_slice(if self.is_drill() { DRILL_MAGIC } else { MAGIC });
         out.put_u16_le(VERSION);
@@ -238,12 +245,15 @@ impl Identity {
             out.put_slice(&CHALLENGE);
             out.put_slice(&challenge);
         }
+        if lane > 0 {
+            out.put_slice(&[LANE, lane]);
+        }
         out.put_u32_le(crc32c::crc32c(&out));
         out.freeze()
     }
 
-    /// Also returns whether the hello has a challenge.
-    pub(crate) fn decode(mut bytes: Bytes) -> Result<(Identity, bool), HelloError> {
+    /// Also returns whether the hello has a challenge, and its lane or 0.
+    pub(crate) fn decode(mut bytes: Bytes) -> Result<(Identity, bool, u8), HelloError> {
         let magic = bytes.split_to(MAGIC.len().min(bytes.len()));
         if bytes.len() < 2 || magic != MAGIC[..] && magic != DRILL_MAGIC[..] {
             return Err(HelloError::Magic);
@@ -263,7 +273,13 @@ impl Identity {
         let identity = take(&mut bytes).ok_or(HelloError::Damaged)?;
         // The rest is for the tagged fields of later releases.
         let tagged = bytes.strip_prefix(&IS_RECORDED).unwrap_or(&bytes);
-        Ok((identity, tagged.starts_with(&CHALLENGE)))
+        let challenged = tagged.strip_prefix(&CHALLENGE);
+        let rest = challenged.map_or(Some(tagged), |it| it.get(size_of::<Challenge>()..));
+        let lane = match rest {
+            Some(&[LANE, lane, ..]) => lane,
+            _ => 0,
+        };
+        Ok((identity, challenged.is_some(), lane))
     }
 
     /// Whether its texts fit into a handshake message.
@@ -334,16 +350,16 @@ mod tests {
 
     #[test]
     fn tagged_fields_of_later_releases_are_skipped() {
-        let known = identity(1).encode(None);
+        let known = identity(1).encode(None, 0);
         let mut longer = [&known[..known.len() - 4], &[1 << 3, 7]].concat();
         longer.extend(crc32c::crc32c(&longer).to_le_bytes());
-        assert_eq!(Identity::decode(longer.into()), Ok((identity(1), false)));
+        assert_eq!(Identity::decode(longer.into()), Ok((identity(1), false, 0)));
     }
 
     #[test]
     fn a_hello_is_read_back_as_written_and_damage_is_noticed() {
-        let whole = identity(1).encode(Some([7; 32]));
-        assert_eq!(Identity::decode(whole.clone()), Ok((identity(1), true)));
+        let whole = identity(1).encode(Some([7; 32]), 0);
+        assert_eq!(Identity::decode(whole.clone()), Ok((identity(1), true, 0)));
         for at in 0..whole.len() {
             let mut damaged = whole.to_vec();
             damaged[at] ^= 1;

@@ -1,5 +1,5 @@
 //! Communication between the nodes of a cluster: one TCP connection per pair of nodes, opened by
-//! either of them.
+//! either of them, and further ones between large machines (`lanes.rs`).
 //!
 //! Owns connecting and reconnecting, the handshake, framing
 //! (`docs/internals/formats/node-frame.md`), queues and their limits, requests with answers, and
@@ -28,6 +28,7 @@ mod error;
 mod frame;
 mod handshake;
 mod hello;
+mod lanes;
 pub mod limits;
 mod node;
 mod outbox;

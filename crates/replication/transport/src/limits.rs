@@ -56,6 +56,9 @@ const NEW_CONNECTIONS_AT_ONCE: usize = 2_000;
 /// not configured.
 pub const PEERS_MAX: usize = 64 + 256;
 
+/// Further connections to one node. Each has its own queues, within the limits above.
+pub const LANES_MAX: u8 = 8;
+
 /// Different reasons for refusing connections that are logged, since refused peers keep trying.
 pub const REFUSALS_SAID_MAX: usize = 100;
 

@@ -20,6 +20,7 @@ use crate::frame::Channel;
 use crate::handshake::{self, Refusal};
 use crate::hello::Shape;
 use crate::hello::{HelloError, INQUIRY_INCARNATION, Identity, Mismatch};
+use crate::lanes;
 use crate::limits::{
     HANDSHAKE_TIMEOUT, HANDSHAKES_MAX, NEW_CONNECTIONS, REDIAL_MIN, REFUSALS_SAID_MAX,
 };
@@ -67,6 +68,11 @@ pub trait Handler: Send + Sync + 'static {
     /// Whether large payloads on a channel should be compressed, if the peer can read that.
     fn compresses(&self, _channel: Channel) -> bool {
         false
+    }
+
+    /// How many further connections to each node this one can use.
+    fn lanes(&self) -> u8 {
+        0
     }
 
     /// A message that needs no answer.
@@ -263,6 +269,22 @@ impl Transport {
             None => async move { Err(SendError::NotConnected(node).into()) }.boxed(),
         }
     }
+
+    /// Like [`Transport::request`], on one of the further connections to the node if there are any.
+    /// Requests with the same key keep their order, except just after the nodes have connected.
+    pub fn request_in_lane(
+        &self,
+        (node, key): (NodeId, u32),
+        channel: Channel,
+        payload: Bytes,
+        time_limit: Duration,
+    ) -> BoxFuture<'static, Result<Bytes, RequestError>> {
+        let Some(first) = self.shared.peers.get(node) else {
+            return async move { Err(SendError::NotConnected(node).into()) }.boxed();
+        };
+        let connection = first.lanes.of(key).unwrap_or(&first);
+        connection.request(channel, payload, time_limit)
+    }
 }
 
 impl Drop for Transport {
@@ -308,6 +330,11 @@ async fn listen(
                 shared.tell_refused(refusal);
             }
             match accepted {
+                Ok((stream, lane)) if lane.number > 0 => {
+                    if let Some(first) = shared.peers.first_of(&lane) {
+                        lanes::run(&shared, &first, stream, lane).await;
+                    }
+                }
                 Ok((stream, connection)) => converse(&shared, stream, connection.into(), None).await,
                 Err(Refusal::Connected(_) | Refusal::Mismatch(Mismatch::Itself, _)) => {}
                 Err(Refusal::Mismatch(_, peer)) if peer.incarnation == INQUIRY_INCARNATION => {}
@@ -359,16 +386,7 @@ pub(crate) async fn converse(
     let (node, address) = (connection.peer.node.0, connection.peer.address.as_str());
     info!(node, address, "connected");
     let _end = End(shared, &connection);
-    let ended = match stream {
-        Stream::Plain(stream) => {
-            let (reader, writer) = stream.into_split();
-            connection.run(reader, writer, &shared.handler).await
-        }
-        stream => {
-            let (reader, writer) = tokio::io::split(stream);
-            connection.run(reader, writer, &shared.handler).await
-        }
-    };
+    let ended = connection.run_on(stream, &shared.handler).await;
     info!(node, reason = %ended, "disconnected");
 }
 
@@ -447,7 +465,7 @@ mod tests {
             node: NodeId(GATEWAY_MIN.0 + gateway),
             ..shared().own.clone()
         };
-        match handshake::dial(&mut stream, &own, None).await {
+        match handshake::dial(&mut stream, (&own, 0), None).await {
             Ok(_) => Some(stream),
             Err(Refusal::Io(_)) => None,
             Err(refusal) => panic!("{refusal}"),

@@ -60,6 +60,14 @@ impl Peers {
         self.connected().get(&node).cloned()
     }
 
+    /// The connection that has room for this lane.
+    pub fn first_of(&self, lane: &Connection) -> Option<Arc<Connection>> {
+        self.get(lane.peer.node).filter(|first| {
+            (first.peer.life, first.dialled_by) == (lane.peer.life, lane.dialled_by)
+                && first.lanes.is_free(lane.number)
+        })
+    }
+
     /// Closes the connection to a node, and remembers its process.
     pub fn expel(&self, node: NodeId, reason: String) {
         if let Some(connection) = self.get(node) {

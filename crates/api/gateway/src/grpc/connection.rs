@@ -47,7 +47,7 @@ pub async fn serve_connection<'a>(
     let mut silent = pin!(until_silent(pings, &called));
     let mut stop = pin!(stop.fuse());
     let mut calls = FuturesUnordered::new();
-    skep_tls::repolling(poll_fn(|context| {
+    let serving = poll_fn(|context| {
         if stop.as_mut().poll(context).is_ready() {
             connection.graceful_shutdown();
         }
@@ -74,8 +74,8 @@ pub async fn serve_connection<'a>(
         // tokio's budget is meant for one call, and not for thousands.
         while let Poll::Ready(Some(_)) = unconstrained(calls.next()).poll_unpin(context) {}
         Poll::Pending
-    }))
-    .await
+    });
+    skep_tls::repolling("grpc-client".to_owned(), serving).await
 }
 
 /// The answer to a request that is not gRPC. Its client would take gRPC's status 200 for success.

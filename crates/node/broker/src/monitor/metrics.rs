@@ -126,6 +126,14 @@ fn of_observations(all: &mut Families, local: &LocalPartitions) {
             heard.round_trip().as_secs_f64(),
         );
     }
+    for (part, time) in &observed.busy {
+        all.add(
+            "skep_busy_seconds_total",
+            "Busy time of a part that can use only one CPU",
+            &[("part", part)],
+            time.as_secs_f64(),
+        );
+    }
     for (id, waiting) in &observed.waiting {
         of_leader(all, ("partition", id), waiting);
     }

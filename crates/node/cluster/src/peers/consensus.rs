@@ -39,7 +39,8 @@ impl RaftPeers for Members {
         };
         let request = node_message::encode_raft(PartitionId(group), &request);
         // Queued here and not when the future is first polled, so that calls keep their order.
-        let answer = transport.request(node, CONSENSUS, request.into(), time_limit);
+        let answer =
+            transport.request_in_lane((node, group), CONSENSUS, request.into(), time_limit);
         answer.map(|answer| answer.map_err(peer_error)).boxed()
     }
 

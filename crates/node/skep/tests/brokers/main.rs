@@ -59,6 +59,7 @@ mod index_repair;
 mod keeper;
 mod keys_above;
 mod large_entries;
+mod large_machines;
 mod loggers;
 mod lost_backups;
 mod lost_volumes;

@@ -124,7 +124,7 @@ struct Node {
     address: String,
 }
 
-fn identity(node: u32, life: u64, address: &str) -> Identity {
+pub fn identity(node: u32, life: u64, address: &str) -> Identity {
     Identity {
         node: NodeId(node),
         life,
