@@ -16,6 +16,8 @@ pub struct View {
     pieces: Vec<Arc<Vec<i64>>>,
     /// For each piece, a position after which none of its rows has changed.
     touched: Vec<i64>,
+    /// For each piece, the least and the greatest key that it has ever had.
+    keys: Vec<(i64, i64)>,
     length: usize,
 }
 
@@ -24,6 +26,14 @@ impl View {
     pub fn rows_touched_after(&self, position: i64) -> impl Iterator<Item = &[i64]> {
         let pieces = self.pieces.iter().zip(&self.touched);
         let pieces = pieces.filter(move |(_, touched)| **touched > position);
+        let rows = pieces.flat_map(|(piece, _)| piece.chunks(self.width));
+        rows.filter(|cells| cells[0] != NULL)
+    }
+
+    /// The rows of the pieces whose range of keys passes a test. Keys mostly grow, so few do.
+    pub fn rows_near(&self, passes: impl Fn(i64, i64) -> bool) -> impl Iterator<Item = &[i64]> {
+        let pieces = self.pieces.iter().zip(&self.keys);
+        let pieces = pieces.filter(move |(_, (least, greatest))| passes(*least, *greatest));
         let rows = pieces.flat_map(|(piece, _)| piece.chunks(self.width));
         rows.filter(|cells| cells[0] != NULL)
     }
@@ -57,6 +67,7 @@ impl Table {
                 width,
                 pieces: Vec::new(),
                 touched: Vec::new(),
+                keys: Vec::new(),
                 length: 0,
             },
             places: Keys::default(),
@@ -90,6 +101,8 @@ impl Table {
     pub fn insert(&mut self, key: i64) -> &mut [i64] {
         let place = self.free.pop().unwrap_or_else(|| self.append());
         self.places.insert(key, place);
+        let (least, greatest) = &mut self.view.keys[place as usize / PIECE];
+        (*least, *greatest) = (key.min(*least), key.max(*greatest));
         let cells = self.at(place);
         cells[0] = key;
         cells
@@ -101,6 +114,7 @@ impl Table {
             let cells = vec![NULL; PIECE * self.view.width];
             self.view.pieces.push(Arc::new(cells));
             self.view.touched.push(NULL);
+            self.view.keys.push((i64::MAX, i64::MIN));
         }
         self.view.length += 1;
         place as u32
@@ -132,5 +146,25 @@ impl Table {
         self.at(place).fill(NULL);
         self.free.push(place);
         true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_is_sought_in_few_pieces_also_after_it_has_taken_an_old_place() {
+        let mut table = Table::new(2);
+        (0..10_000).for_each(|key| _ = table.insert(key));
+        table.delete(3);
+        table.insert(10_000);
+        for (key, most) in [(0, PIECE), (5_000, 2 * PIECE), (10_000, PIECE)] {
+            let rows = table
+                .view()
+                .rows_near(|from, to| (from..=to).contains(&key));
+            let keys = Vec::from_iter(rows.map(|cells| cells[0]));
+            assert!(keys.contains(&key) && keys.len() <= most, "{key}");
+        }
     }
 }

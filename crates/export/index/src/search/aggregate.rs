@@ -19,7 +19,7 @@ pub fn aggregate<Partial: Default>(
     add: impl Fn(&mut Partial, Source<'_>, &Selection) -> Result<(), IndexError>,
     mut merge: impl FnMut(Partial, Source<'_>) -> Result<(), IndexError>,
 ) -> Result<(), IndexError> {
-    let rows: Vec<&[i64]> = scan.snapshot.tables[entity as usize].rows().collect();
+    let rows = scan.in_memory(entity, node);
     for some in rows.chunks(BLOCK_ROWS) {
         scan.check()?;
         let source = Source::Memory(some, &scan.snapshot.texts);

@@ -196,6 +196,17 @@ impl Node {
         }
     }
 
+    /// Whether a row with a key between these may pass.
+    pub fn admits_keys(&self, least: i64, greatest: i64) -> bool {
+        match self {
+            Node::Constant(passes) => *passes,
+            Node::All(nodes) => nodes.iter().all(|it| it.admits_keys(least, greatest)),
+            Node::Any(nodes) => nodes.iter().any(|it| it.admits_keys(least, greatest)),
+            Node::Number(Column::KEY, ranges) => ranges.has_between(least, greatest),
+            _ => true,
+        }
+    }
+
     fn cost(&self) -> u32 {
         match self {
             Node::Constant(_) | Node::InBlocks(..) => 0,

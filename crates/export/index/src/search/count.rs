@@ -91,7 +91,7 @@ pub fn count(scan: &Scan<'_>, node: &Node, count: &Count) -> Result<Vec<Group>, 
         known: FxHashMap::default(),
         totals: Vec::new(),
     };
-    let rows: Vec<&[i64]> = scan.snapshot.tables[entity as usize].rows().collect();
+    let rows = scan.in_memory(entity, node);
     for some in rows.chunks(BLOCK_ROWS) {
         scan.check()?;
         let source = Source::Memory(some, &scan.snapshot.texts);

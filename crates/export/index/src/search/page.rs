@@ -61,7 +61,7 @@ pub fn search(scan: &Scan<'_>, node: &Node, search: &Search) -> Result<Found, In
         counted: 0,
         is_more: false,
     };
-    let mut rows: Vec<&[i64]> = scan.snapshot.tables[entity as usize].rows().collect();
+    let mut rows = scan.in_memory(entity, node);
     // Keys and times mostly grow, so that each row would otherwise displace one from the page.
     if page.order.is_descending() {
         rows.reverse();

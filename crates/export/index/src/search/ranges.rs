@@ -103,6 +103,12 @@ impl Ranges {
         }
     }
 
+    /// Whether one of them is between these, both included.
+    pub fn has_between(&self, least: i64, greatest: i64) -> bool {
+        let index = self.0.partition_point(|(_, to)| *to < least);
+        self.0.get(index).is_some_and(|(from, _)| *from <= greatest)
+    }
+
     /// How many rows of a block have such a number.
     pub fn share(&self, block: &Summary) -> Share {
         if block.min == NULL {

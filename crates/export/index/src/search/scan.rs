@@ -403,6 +403,13 @@ impl<'a> Scan<'a> {
         Ok(sorted(found))
     }
 
+    /// The rows in memory that may pass, judging by their keys.
+    pub fn in_memory(&self, entity: Entity, node: &Node) -> Vec<&'a [i64]> {
+        let table = &self.snapshot.tables[entity as usize];
+        let rows = table.rows_near(|least, greatest| node.admits_keys(least, greatest));
+        rows.collect()
+    }
+
     fn keys_in_memory(&self, index: usize) -> Result<Rc<Vec<i64>>, IndexError> {
         let relation = &self.relations[index];
         if let Some(known) = &*relation.in_memory.borrow() {
@@ -414,7 +421,7 @@ impl<'a> Scan<'a> {
             condition,
         } = &relation.joined;
         let mut found = Vec::new();
-        let all: Vec<&[i64]> = self.snapshot.tables[*entity as usize].rows().collect();
+        let all = self.in_memory(*entity, condition);
         for some in all.chunks(BLOCK_ROWS) {
             let source = Source::Memory(some, &self.snapshot.texts);
             let mut rows = source.live();
