@@ -591,8 +591,7 @@ impl Handler for NodeHandler {
         }
     }
 
-    /// Commands and jobs carry variables. Log entries and snapshots are compressed already.
-    /// One connection keeps up with fewer than eight CPUs, and shares its packets best.
+    /// A smaller machine has none, since the partitions share packets only within a connection.
     fn lanes(&self) -> u8 {
         let workers = tokio::runtime::Handle::current().metrics().num_workers();
         match workers >= 8 && self.own.node < GATEWAY_MIN {
@@ -601,6 +600,7 @@ impl Handler for NodeHandler {
         }
     }
 
+    /// Commands and jobs carry variables. Log entries and snapshots are compressed already.
     fn compresses(&self, channel: Channel) -> bool {
         channel == REQUESTS || channel == ENVELOPES
     }

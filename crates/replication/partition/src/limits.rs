@@ -202,8 +202,8 @@ pub const LOSS_REPORTED_MS: i64 = 7 * 24 * 60 * 60 * 1_000;
 /// makes a collision unlikely, and it is far below the distance between two key floors.
 pub const DEPLOYMENT_KEYS_SKIPPED_MAX: u64 = 1 << 20;
 
-/// How often in a row a waiter of the leader's own node is served before the oldest one. So that
-/// is first for at least every fourth batch with new jobs.
+/// How often in a row a waiter of the leader's own node is served before the oldest one, which
+/// is therefore first in at least every fourth batch with new jobs.
 pub const OVERTAKINGS_MAX: u8 = 3;
 
 /// Waiters among which such a local one is sought, under the lock that all partitions share.
