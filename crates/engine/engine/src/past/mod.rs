@@ -13,6 +13,7 @@
 mod changes;
 mod find;
 mod read;
+mod renames;
 mod since;
 
 use prost::Message;
@@ -24,6 +25,7 @@ pub use find::{
     is_assigned, standing, variable,
 };
 pub use read::{PastError, Sweep, Underway};
+pub use renames::Renames;
 pub use since::{PastRewind, Since, Work};
 
 use crate::tables::element_instances::StoredElementInstance;

@@ -133,9 +133,9 @@ impl PastInstance {
             (ranks, past.inbox) = inboxes::all(state, key)?.into_iter().unzip();
             for (element_id, rank, count) in turns::all_work(state, key)? {
                 let work = Work {
-                    key: 0,
                     element_id,
                     messages: ranks.partition_point(|it| *it < rank) as u64,
+                    ..Work::default()
                 };
                 past.work.extend(std::iter::repeat_n(work, count as usize));
             }

@@ -10,6 +10,8 @@ use skep_protocol::{
     RecordValue, TimerIntent, UserTaskIntent,
 };
 
+use super::renames::Renames;
+
 /// What makes a past instance that of a rewind.
 #[derive(Clone, PartialEq, Message)]
 pub struct PastRewind {
@@ -48,10 +50,9 @@ pub struct Since {
     /// Its work, in the order in which that has ended.
     #[prost(message, repeated, tag = "6")]
     pub work: Vec<Work>,
-    /// For each element id that migrations have changed, the id at the point. Work and messages are
-    /// listed under that.
-    #[prost(btree_map = "string, string", tag = "7")]
-    pub former_ids: BTreeMap<String, String>,
+    /// Work and messages are listed under the element ids at the point.
+    #[prost(message, required, tag = "7")]
+    pub renames: Renames,
 }
 
 /// A job or user task that was done, the event of a timer, a signal or a condition, or the
@@ -67,6 +68,9 @@ pub struct Work {
     /// The number of listed messages that came before it.
     #[prost(uint64, tag = "3")]
     pub messages: u64,
+    /// Its process instance, or 0.
+    #[prost(int64, tag = "4")]
+    pub process_instance_key: i64,
 }
 
 impl Work {
@@ -116,9 +120,14 @@ impl Work {
         }
     }
 
+    /// The element id and the suffix of the id of work.
+    pub(crate) fn split(id: &str) -> (&str, &str) {
+        id.split_at(id.find('/').unwrap_or(id.len()))
+    }
+
     /// The id of work after a mapping of element ids.
     pub(crate) fn mapped(id: &str, mapping: &BTreeMap<String, String>) -> String {
-        let (element_id, suffix) = id.split_at(id.find('/').unwrap_or(id.len()));
+        let (element_id, suffix) = Work::split(id);
         match (mapping.get(id), mapping.get(element_id)) {
             (Some(target), _) => target.clone(),
             (None, Some(target)) => format!("{target}{suffix}"),
@@ -136,12 +145,17 @@ impl Work {
 impl Since {
     /// Notes a record of the instance. Returns whether that changes anything.
     pub fn observe(&mut self, record: &Record) -> bool {
+        if self.renames.observe(record) {
+            return true;
+        }
         let messages = self.messages.len() as u64;
         if let Some(element_id) = Work::ended_by(record) {
+            let instance = record.value.instance_keys().map_or(0, |keys| keys.0.0);
             self.work.push(Work {
                 key: record.key.0,
-                element_id: self.former_id(&element_id),
+                element_id: self.renames.former_id(instance, &element_id),
                 messages,
+                process_instance_key: instance,
             });
             return true;
         }
@@ -158,18 +172,6 @@ impl Since {
                     }
                     false => self.add_message(message.clone()),
                 }
-                return true;
-            }
-            (_, RecordValue::ProcessInstanceMigration(migration)) => {
-                let mapped = migration.mapping_instructions.iter();
-                let ids = mapped.map(|it| {
-                    (
-                        it.target_element_id.clone(),
-                        self.former_id(&it.source_element_id),
-                    )
-                });
-                self.former_ids.extend(Vec::from_iter(ids));
-                self.former_ids.retain(|id, former| id != former);
                 return true;
             }
             (_, RecordValue::ProcessInstanceRewind(rewind)) => {
@@ -201,12 +203,10 @@ impl Since {
         true
     }
 
-    fn former_id(&self, id: &str) -> String {
-        Work::mapped(id, &self.former_ids)
-    }
-
     fn add_message(&mut self, mut message: values::ProcessMessageSubscription) {
-        message.element_id = self.former_id(&message.element_id);
+        message.element_id = self
+            .renames
+            .former_id(message.process_instance_key, &message.element_id);
         self.messages.push(message);
     }
 
@@ -214,7 +214,9 @@ impl Since {
     pub(crate) fn absorb(&mut self, other: Since) {
         let known: BTreeSet<i64> = self.work.iter().map(|it| it.key).collect();
         for mut work in other.work.into_iter().filter(|it| !known.contains(&it.key)) {
-            work.element_id = self.former_id(&work.element_id);
+            work.element_id = self
+                .renames
+                .former_id(work.process_instance_key, &work.element_id);
             self.work.push(work.after(self.messages.len()));
         }
         for message in other.messages {

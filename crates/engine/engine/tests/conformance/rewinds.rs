@@ -1,6 +1,7 @@
 //! An instance that is disturbed and rewound goes on as if nothing had happened.
 
 mod messages;
+mod migrations;
 mod shorter_paths;
 
 use proptest::prelude::*;

@@ -38,6 +38,13 @@ pub(crate) fn postpone(
     Ok(is_postponed)
 }
 
+/// Whether the completion of this scope is stored.
+pub(crate) fn is_postponed(p: &Processing, scope: &ElementInstance) -> Result<bool> {
+    let owner = Key(scope.given.as_ref().map_or(0, |given| given.inbox));
+    let postponed = table::postponed(p.txn, owner)?;
+    Ok(postponed.iter().any(|(key, _)| *key == scope.key))
+}
+
 /// Whether a message must arrive first. Delivers the oldest, unless it waits for a task.
 fn has_older_message(p: &mut Processing, owner: Key, scope: Key, id: &str) -> Result<bool> {
     let end = first_after(p, owner, id)?;

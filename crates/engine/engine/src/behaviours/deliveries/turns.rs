@@ -9,6 +9,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use skep_bpmn::model::Process;
 use skep_protocol::{
     Command, ConditionalSubscriptionIntent, Intent, JobIntent, Key, Record, RecordType,
     RecordValue, SignalSubscriptionIntent, TimerIntent, UserTaskIntent,
@@ -44,10 +45,12 @@ pub(crate) fn begin(p: &mut Processing, owner: Key, work: &[Work], messages: usi
     }
 }
 
-/// Gives the work of migrated elements the ids of their targets.
+/// Gives the work of migrated elements the ids of their targets. It also keeps an id that the
+/// target does not use, since a caller or a called instance may have an element with that id.
 pub(crate) fn migrate(
     p: &mut Processing,
     instance: Key,
+    target: &Process,
     mapping: &BTreeMap<String, String>,
 ) -> Result<()> {
     let Some(owner) = inbox_of(p, instance)? else {
@@ -57,7 +60,11 @@ pub(crate) fn migrate(
     let mut counts: BTreeMap<(String, u64), u64> = BTreeMap::new();
     for (id, rank, count) in turns::all_work(p.txn, owner)? {
         turns::set_work(p.txn, owner, &id, (rank, 0));
-        *counts.entry((mapped(id), rank)).or_default() += count;
+        let new = mapped(id.clone());
+        if new != id && target.element_by_id(Work::split(&id).0).is_none() {
+            *counts.entry((id, rank)).or_default() += count;
+        }
+        *counts.entry((new, rank)).or_default() += count;
     }
     for ((id, rank), count) in counts {
         turns::set_work(p.txn, owner, &id, (rank, count));

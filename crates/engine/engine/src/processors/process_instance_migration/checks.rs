@@ -7,6 +7,7 @@ use skep_protocol::values::BpmnElementType;
 use skep_protocol::{Rejection, values};
 
 use super::{Checked, Migration, catch_events, joins, starts};
+use crate::behaviours::deliveries::completions;
 use crate::definitions::Definition;
 use crate::instances::{ElementInstance, element_type, event_type};
 use crate::processing::{Processing, Result};
@@ -306,6 +307,12 @@ fn idle(p: &Processing, instance: &ElementInstance, migration: &Migration) -> Re
             0 => Ok(Ok(())),
             _ => joins::check(p, migration, instance),
         };
+    }
+    if completions::is_postponed(p, instance)? {
+        return Ok(Err(format!(
+            "element with id '{}' waits for messages that a rewind delivers again. Complete the jobs and user tasks of the instance that had preceded them, and try again.",
+            instance.element().id
+        )));
     }
     Ok(Err(joins::CONCURRENT.to_owned()))
 }

@@ -16,7 +16,7 @@ use skep_state::KeyReader;
 
 use super::{Point, assert_ends_clean, before_job};
 use crate::harness::Harness;
-use crate::helpers::{broadcast, created, latest, migrate, refusal, resume, suspend};
+use crate::helpers::{broadcast, created, refusal, resume, suspend};
 use crate::random::blocks::{Block, block, interrupted_by_message, processes};
 use crate::random::{cases, run_to_the_end};
 
@@ -134,7 +134,7 @@ pub(super) fn interruptible(
         .service_task("z", "z")
 }
 
-fn two_jobs() -> ProcessBuilder {
+pub(super) fn two_jobs() -> ProcessBuilder {
     interruptible(|it| {
         it.service_task("a", "a")
             .message_catch("m1", "m", "=id")
@@ -316,50 +316,6 @@ fn a_message_for_a_caller_and_a_called_instance_reaches_both() {
     point.rewind(&mut harness, before_job("a"));
     give(&mut harness, "job a");
     assert_eq!(harness.active(), ["p", "z", "x"]);
-}
-
-/// Migrates an instance of [`two_jobs`] to a version with other ids.
-fn rename_jobs(harness: &mut Harness, instance: Key) {
-    let renamed = interruptible(|it| {
-        it.service_task("a2", "a")
-            .message_catch("m1", "m", "=id")
-            .service_task("b2", "b")
-            .service_task("c", "c")
-    });
-    harness.deploy(&renamed.xml());
-    let mapping = [
-        ("scope", "scope"),
-        ("abort", "abort"),
-        ("a", "a2"),
-        ("b", "b2"),
-    ];
-    let target = latest(harness);
-    migrate(harness, instance, target, &mapping).unwrap();
-}
-
-#[test]
-fn a_message_waits_for_work_that_had_another_id_after_a_migration() {
-    let (mut harness, instance) = created(&two_jobs(), r#"{"id":"k"}"#);
-    let point = Point::now(&harness, instance);
-    rename_jobs(&mut harness, instance);
-    for input in ["job a", "m", "job b", "n"] {
-        give(&mut harness, input);
-    }
-    point.rewind(&mut harness, before_job("a"));
-    give(&mut harness, "job a");
-    assert_eq!(harness.active(), ["p", "scope", "b"]);
-    give(&mut harness, "job b");
-    assert_eq!(harness.active(), ["p", "z"]);
-}
-
-#[test]
-fn a_migration_that_renames_elements_keeps_a_message_held() {
-    let (mut harness, instance, _) = rewound(&two_jobs(), &["job a", "m", "job b", "n"]);
-    rename_jobs(&mut harness, instance);
-    give(&mut harness, "job a");
-    assert_eq!(harness.active(), ["p", "scope", "b2"]);
-    give(&mut harness, "job b");
-    assert_eq!(harness.active(), ["p", "z"]);
 }
 
 /// What comes from outside. The index chooses among all that wait.

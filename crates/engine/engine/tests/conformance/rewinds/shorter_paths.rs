@@ -10,7 +10,7 @@ use crate::harness::Harness;
 use crate::helpers::{created, resume, suspend};
 
 /// The job `a`, after which only a repaired run skips the jobs `b` and `c`.
-fn with_shortcut(process: ProcessBuilder) -> ProcessBuilder {
+pub(super) fn with_shortcut(process: ProcessBuilder) -> ProcessBuilder {
     process
         .service_task("a", "a")
         .exclusive_gateway("choice")
