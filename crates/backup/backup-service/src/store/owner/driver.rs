@@ -68,12 +68,13 @@ impl OwnedStore {
         outcome.map_or(0, |it| it.session.revision)
     }
 
-    /// The age of the last outcome, unless this broker has learnt something since.
+    /// The age of the last outcome, unless this broker has learnt something since. A failure is not
+    /// kept: its cause may have been removed just now.
     fn age(&self) -> Option<Duration> {
         let outcome = self.outcome().clone()?;
         let is_valid = outcome.session == self.sessions.current()
             && outcome.comparison == self.continuity.comparison()
-            && !outcome.failure.is_some_and(|it| it.is_transient());
+            && outcome.failure.is_none();
         is_valid.then(|| outcome.at.elapsed())
     }
 

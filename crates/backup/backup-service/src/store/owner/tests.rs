@@ -7,6 +7,7 @@ use std::sync::Weak;
 use futures::future::BoxFuture;
 use skep_backup::history::highest_key_floor;
 use skep_backup::{BackupId, RetryPolicy};
+use skep_blob::testkit::{Fault, FaultyBlobStore, Plan};
 use skep_blob::{BlobStore, GuardedStore, MemoryBlobStore};
 use skep_data_dir::{Incarnation, write_store_owner};
 use skep_ownership::Access;
@@ -145,6 +146,18 @@ async fn owned() -> (BlobRef, Arc<OwnedStore>, impl Fn(&str) -> PathBuf) {
     let old = broker(&store, "orders", &at("old"), None).await;
     assert_eq!(owns(&old).await, 1);
     (store, old, at)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repaired_store_can_be_used_at_once() {
+    let refusal = Plan::From(0, Fault::Refuse(BlobErrorKind::Other));
+    let faulty = FaultyBlobStore::new(Arc::new(MemoryBlobStore::new()), refusal);
+    let (faulty, directory) = (Arc::new(faulty), tempfile::tempdir().unwrap());
+    let store: BlobRef = faulty.clone();
+    let owner = broker(&store, "orders", &directory.path().join("data"), None).await;
+    owner.require(Access::Read).await.unwrap_err();
+    faulty.set_plan(Plan::None);
+    assert_eq!(owns(&owner).await, 1);
 }
 
 #[tokio::test(start_paused = true)]
