@@ -3,7 +3,7 @@
 use strsim::damerau_levenshtein;
 
 use crate::documents::java::system_properties;
-use crate::names::{is_of_service, known, relaxed, squashed, variable_of, variables_of};
+use crate::names::{is_of_service, known, relaxed, set_by, squashed, variable_of};
 use crate::patterns::{is_read_by_pattern, spring};
 use crate::properties::PROPERTIES;
 
@@ -171,19 +171,17 @@ fn hint(likely: Option<String>) -> String {
 }
 
 fn is_read(variable: &str) -> bool {
+    let is_element_at = |(index, _): (usize, &str)| {
+        let list = &variable[..index];
+        set_by(list.strip_suffix('_').unwrap_or(list)).is_some_and(|property| property.list)
+    };
     READ_ELSEWHERE.contains(&variable)
         || is_read_by_pattern(variable)
         || spring::is_read(variable)
-        || PROPERTIES.iter().any(|property| {
-            variables_of(property).any(|own| {
-                let element = variable.strip_prefix(&own);
-                let element = element.map(|rest| rest.strip_prefix('_').unwrap_or(rest));
-                let is_index = |c: char| c.is_ascii_digit();
-                element.is_some_and(|rest| {
-                    variable == own || property.list && rest.starts_with(is_index)
-                })
-            })
-        })
+        || set_by(variable).is_some()
+        || variable
+            .match_indices(|c: char| c.is_ascii_digit())
+            .any(is_element_at)
 }
 
 /// Reports the system properties that look like settings, but are none. Other JVM options have no

@@ -252,6 +252,20 @@ pub(crate) fn variables_of(property: &Property) -> impl Iterator<Item = String> 
         .chain(newer.flat_map(|name| [variable_of(&name), parted_variable_of(&name)]))
 }
 
+/// The first property that this environment variable sets as a whole.
+pub(crate) fn set_by(variable: &str) -> Option<&'static Property> {
+    static BY_VARIABLE: LazyLock<BTreeMap<String, &Property>> = LazyLock::new(|| {
+        let mut all = BTreeMap::new();
+        for property in PROPERTIES {
+            for variable in variables_of(property) {
+                all.entry(variable).or_insert(property);
+            }
+        }
+        all
+    });
+    BY_VARIABLE.get(variable).copied()
+}
+
 /// The property with this relaxed name.
 pub(crate) fn known(relaxed_key: &str) -> Option<&'static Property> {
     static BY_NAME: LazyLock<BTreeMap<String, &Property>> = LazyLock::new(|| {

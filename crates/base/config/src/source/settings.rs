@@ -7,8 +7,8 @@ use serde_json::Value;
 use super::merge::{Rank, list_of};
 use super::{Source, property};
 use crate::ConfigError;
-use crate::names::{is_of_service, known, relaxed, squashed, variables_of};
-use crate::properties::{PROPERTIES, Property};
+use crate::names::{is_of_service, known, relaxed, set_by, squashed};
+use crate::properties::Property;
 
 /// Where a setting was found.
 #[derive(Clone, PartialEq, Eq)]
@@ -40,11 +40,7 @@ impl Setting {
         }
         let element = self.name.trim_end_matches('_').rsplit_once('_');
         let list = element.filter(|(_, index)| index.parse::<u32>().is_ok());
-        PROPERTIES.iter().find(|property| {
-            variables_of(property).any(|own| {
-                own == self.name || property.list && list.is_some_and(|(list, _)| list == own)
-            })
-        })
+        set_by(&self.name).or_else(|| set_by(list?.0).filter(|property| property.list))
     }
 }
 
