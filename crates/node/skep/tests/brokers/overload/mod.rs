@@ -313,7 +313,15 @@ fn rest_serves_commands_beside_ten_thousand_polls() {
         let body = json!({"type": job_type, "maxJobsToActivate": 1, "timeout": 600_000, "requestTimeout": 300_000});
         send(port, "/v2/jobs/activation", &body.to_string())
     };
-    let idle = Vec::from_iter((0..10_000).map(|_| poll("other")));
+    // In steps, since a busy broker may refuse a part of one large burst.
+    let mut idle = Vec::new();
+    for total in [1, 500, 1_000]
+        .into_iter()
+        .chain((2..=10).map(|it| it * 1_000))
+    {
+        idle.resize_with(total, || poll("other"));
+        await_metric(&place, "skep_waiting_activations", |it| it == total as f64);
+    }
     let last = poll("payment");
     await_metric(&place, "skep_waiting_activations", |count| count > 10_000.0);
     assert_eq!(accepted(vec![send(port, START, &order(1)), last]), 2);
