@@ -12,8 +12,19 @@ campaign_only+=" invariants_hold_with_partial_views_and_three_incidents"
 # Searches among many seeds, for a planted bug or for one schedule.
 campaign_only+=" planted_bugs_of_ a_slow_leader_that_stays_is_found is_noticed_with_the_real_consensus"
 campaign_only+=" new_voters_report_no_empty_start returning_broker_does_not_take_its_cluster_for_a_clone"
-# The files of web/test/browser that ./test extended runs: every view, and the main jobs.
-console_tests="views story instance lists served"
+campaign_only+=" entries_only_in_the_cache entries_committed_without_a_sync uncommitted_entries_in_a_journal"
+# Long scenarios of subjects that shorter tests cover too.
+campaign_only+=" whole_nodes_lose_nothing idle_sites_are_cheap a_removed_broker_joins_after a_removed_broker_does_not_isolate"
+campaign_only+=" brokers_that_replace_all_others volumes_of_a_former_cluster_do_not_stop"
+campaign_only+=" lost_partition_catches_up lagging_broker_fetches_only broker_with_a_full_disk_catches_up"
+campaign_only+=" large_jobs_for_slow_workers large_requests_to_a_stalled_disk"
+campaign_only+=" sinks_agree_after_faults retrying_clients_start_nothing_twice"
+# The same with real clients and servers. The campaign installs these, and runs the tests by name.
+campaign_with_tools="helm_chart_and_manifests_pass_their_suite c8ctl_spends_its_first_day java_project_works"
+campaign_with_tools+=" spring_worker_collects_money released_data_grows_and_shrinks_under_a_client"
+campaign_with_tools+=" tour_works_on_three_brokers_while_one_is_killed"
+# The files of web/test/browser that ./test extended runs: the main jobs.
+console_tests="story lists served"
 # What the default filter of .config/nextest.toml excludes.
 not_tests="write_until_killed write_with_a_limit write_the_golden_store"
 
