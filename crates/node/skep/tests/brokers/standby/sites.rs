@@ -52,7 +52,7 @@ fn promotion_without_the_store_is_recorded_when_it_returns() {
     let running = old.start();
     deploy(&old.places[0]);
     let before = create(&old.places[0], 5);
-    let _standby = start_standby(&new);
+    let mut standby = start_standby(&new);
     drop(running);
     let store = old.places[0].variable(STORE);
     let away = format!("{store}.away");
@@ -63,6 +63,9 @@ fn promotion_without_the_store_is_recorded_when_it_returns() {
     let after = create(&new.places[0], 5);
     std::fs::remove_file(store).unwrap();
     std::fs::rename(&away, store).unwrap();
+    // A primary that returns in the middle of this takes itself for a copy, and keeps its data.
+    standby[0].line("cause=Promotion");
+    standby[0].line("the backup store can be used");
     let _returned = launch(&old.places[0]);
     switch_to(&old);
     assert_eq!(each_once(&before.and(after), &old.places[0]), 10);
