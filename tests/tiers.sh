@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2034
-# Which tests ./test runs. ./test extended runs exactly the others, and all that are marked #[ignore].
+# Which tests ./test runs. ./test extended runs the others, also those marked #[ignore], except the
+# ones that tests/suites.sh leaves to the campaign.
 
 # Tools for developers, which the first tier does not build.
 extended_packages="xtask skep-load"
