@@ -164,7 +164,7 @@ fn precede_once(p: &mut Processing, element: Key, id: &str) -> Result<bool> {
     let Some(owner) = inbox_of(p, element)? else {
         return Ok(false);
     };
-    let end = first_after(p, owner, id)?;
+    let end = turns::first_after(p, owner, element, id)?;
     release(p, owner, end)?;
     while let Some(pending) = next(p, |it| it.owner == owner && it.rank() < end) {
         if deliver_to_all(p, pending)? {
@@ -247,12 +247,6 @@ fn is_interrupted(p: &mut Processing, element: Key) -> Result<bool> {
         inner = outer;
     }
     Ok(true)
-}
-
-/// The rank of the first message that the next work of the element `id` had preceded.
-fn first_after(p: &mut Processing, owner: Key, id: &str) -> Result<u64> {
-    turns::catch_up(p)?;
-    Ok(table::next_work(p.txn, owner, id)?.map_or(u64::MAX, |(rank, _)| rank))
 }
 
 /// Makes the subscriptions pending that were held with a message before the rank `end`.

@@ -25,6 +25,7 @@ pub use find::{
     is_assigned, standing, variable,
 };
 pub use read::{PastError, Sweep, Underway};
+pub(crate) use renames::FormerIds;
 pub use renames::Renames;
 pub use since::{PastRewind, Since, Work};
 
@@ -140,6 +141,9 @@ pub(crate) struct PastElement {
     /// For a process instance: whether it was suspended.
     #[prost(bool, tag = "21")]
     pub is_suspended: bool,
+    /// For a process instance: the ids under which the work of its elements is listed.
+    #[prost(message, optional, tag = "22")]
+    pub former_ids: Option<FormerIds>,
 }
 
 /// A variable, without the items of a list stored in pages.

@@ -127,7 +127,7 @@ impl PastInstance {
         if top.flow_scope_key > 0 {
             return Ok(None);
         }
-        let mut past = PastInstance::default();
+        let (mut past, owner) = (PastInstance::default(), key);
         if top.given.is_some_and(|given| given.inbox == key.0) {
             let ranks: Vec<u64>;
             (ranks, past.inbox) = inboxes::all(state, key)?.into_iter().unzip();
@@ -148,6 +148,7 @@ impl PastInstance {
             let mut element = element(state, key)?;
             if element.instance.flow_scope_key < 0 {
                 suspended.add_suspended(state, key)?;
+                element.former_ids = turns::former_ids(state, owner, key)?;
             }
             let closed = suspended.closed.get(&key.0).into_iter().flatten();
             element.messages.extend(closed.cloned());
@@ -380,6 +381,7 @@ fn element(state: &dyn Read, key: Key) -> Result<PastElement, StateError> {
         started_for: started_for.map_or_else(String::new, |started| started.correlation_key),
         conditions: keyed(conditional_subscriptions::of(state, key)?),
         task_transition,
+        former_ids: None,
         is_suspended: instance.flow_scope_key < 0
             && suspensions::get(state, key)?
                 .is_some_and(|one| one.phase() == suspensions::Phase::Suspended),

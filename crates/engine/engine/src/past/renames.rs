@@ -1,90 +1,100 @@
-//! The element ids that migrations have changed since the point of a rewind.
+//! Translates the element ids that migrations have changed.
 //!
-//! They are kept for each target definition, because a later rewind may return an instance to the
-//! source, and because other instances of the same tree may use the same ids.
+//! **Invariant**: a migration renames nothing outside its own process instance. Callers, called
+//! instances and other instances of the same process may use the same ids.
 
 use std::collections::BTreeMap;
 
 use prost::Message;
-use skep_protocol::values::{BpmnElementType, ProcessInstance, ProcessInstanceMigration};
-use skep_protocol::{Intent, ProcessInstanceIntent, Record, RecordValue};
+use skep_protocol::values::{ProcessInstanceMigration, ProcessInstanceRewind};
 
 use super::Work;
 
-/// Translates the element ids of migrated instances to those at the point.
+/// The ids that the elements of a process instance had before its migrations.
 #[derive(Clone, PartialEq, Message)]
-pub struct Renames {
-    /// By the key of the definition that instances were migrated to.
-    #[prost(btree_map = "int64, message", tag = "1")]
-    targets: BTreeMap<i64, FormerIds>,
-    /// The definition of each process instance that has changed it, or has begun on a target.
-    #[prost(btree_map = "int64, int64", tag = "2")]
-    definitions: BTreeMap<i64, i64>,
-    /// The definition that an instance has left last, if it was in `definitions`. The event of a
-    /// migration does not name its source, and follows those of the elements.
-    #[prost(int64, tag = "3")]
-    source: i64,
-}
-
-#[derive(Clone, PartialEq, Message)]
-struct FormerIds {
+pub(crate) struct FormerIds {
+    /// By the current id, if that differs.
     #[prost(btree_map = "string, string", tag = "1")]
     ids: BTreeMap<String, String>,
 }
 
+impl FormerIds {
+    /// The former id of an element or of [`Work`].
+    pub fn of(&self, id: &str) -> String {
+        let (element_id, suffix) = Work::split(id);
+        let former = self.ids.get(element_id).map_or(element_id, String::as_str);
+        format!("{former}{suffix}")
+    }
+
+    /// The same after a further migration, which maps source ids to target ids.
+    pub fn after<'a>(&self, mapping: impl Iterator<Item = (&'a String, &'a String)>) -> FormerIds {
+        let (mut ids, mut targets) = (self.ids.clone(), Vec::new());
+        for (source, target) in mapping {
+            ids.remove(source);
+            targets.push((target.clone(), self.of(source)));
+        }
+        ids.extend(targets);
+        ids.retain(|id, former| id != former);
+        FormerIds { ids }
+    }
+}
+
+/// Translates process instance keys and element ids to those at the point of a rewind.
+#[derive(Clone, PartialEq, Message)]
+pub struct Renames {
+    /// The key at the point of each successor.
+    #[prost(btree_map = "int64, int64", tag = "1")]
+    origins: BTreeMap<i64, i64>,
+    /// The migrated instances, by their keys at the point.
+    #[prost(btree_map = "int64, message", tag = "2")]
+    migrated: BTreeMap<i64, Migrated>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct Migrated {
+    /// Its current definition.
+    #[prost(int64, tag = "1")]
+    definition: i64,
+    /// By each definition that it was migrated to, since another rewind may return it to any.
+    #[prost(btree_map = "int64, message", tag = "2")]
+    targets: BTreeMap<i64, FormerIds>,
+}
+
 impl Renames {
-    /// Notes an event. Returns whether that changes anything.
-    pub(super) fn observe(&mut self, record: &Record) -> bool {
-        match &record.value {
-            RecordValue::ProcessInstance(it) if it.element_type() == BpmnElementType::Process => {
-                self.follow(record.intent, it)
+    pub(super) fn migrate(&mut self, migration: &ProcessInstanceMigration) {
+        let origin = self.origin(migration.process_instance_key);
+        let instance = self.migrated.entry(origin).or_default();
+        let mapping = migration.mapping_instructions.iter();
+        let mapping = mapping.map(|it| (&it.source_element_id, &it.target_element_id));
+        let before = instance.targets.get(&instance.definition);
+        let ids = before.cloned().unwrap_or_default().after(mapping);
+        instance.definition = migration.target_process_definition_key;
+        instance.targets.insert(instance.definition, ids);
+    }
+
+    pub(super) fn rewind(&mut self, rewind: &ProcessInstanceRewind) {
+        let called = rewind.called.iter();
+        let called = called.map(|it| (it.former_key, it.process_instance_key));
+        for (former, new) in called.chain([(rewind.key_at_point, rewind.process_instance_key)]) {
+            self.origins.insert(new, self.origin(former));
+        }
+        for (&key, &definition) in &rewind.definitions {
+            let origin = self.origin(key);
+            if let Some(instance) = self.migrated.get_mut(&origin) {
+                instance.definition = definition;
             }
-            RecordValue::ProcessInstanceMigration(migration) => {
-                self.migrate(migration);
-                true
-            }
-            _ => false,
         }
     }
 
-    fn follow(&mut self, intent: Intent, process: &ProcessInstance) -> bool {
-        let definition = process.process_definition_key;
-        let is_relevant = match intent {
-            Intent::ProcessInstance(ProcessInstanceIntent::ElementMigrated) => true,
-            // It may be the successor of a migrated instance.
-            Intent::ProcessInstance(ProcessInstanceIntent::ElementActivating) => {
-                self.targets.contains_key(&definition)
-            }
-            _ => false,
-        };
-        if is_relevant {
-            let instance = process.process_instance_key;
-            self.source = self.definitions.insert(instance, definition).unwrap_or(0);
-        }
-        is_relevant
-    }
-
-    fn migrate(&mut self, migration: &ProcessInstanceMigration) {
-        let ids = migration.mapping_instructions.iter().map(|it| {
-            let former = self.former_in(self.source, &it.source_element_id);
-            (it.target_element_id.clone(), former)
-        });
-        let ids = Vec::from_iter(ids);
-        let target = self.targets.entry(migration.target_process_definition_key);
-        let known = &mut target.or_default().ids;
-        known.extend(ids);
-        known.retain(|id, former| id != former);
+    /// The key at the point of a process instance, or its own if it has begun later.
+    pub(super) fn origin(&self, instance: i64) -> i64 {
+        self.origins.get(&instance).copied().unwrap_or(instance)
     }
 
     /// The id at the point of an element or of [`Work`] in a process instance.
     pub(super) fn former_id(&self, instance: i64, id: &str) -> String {
-        self.former_in(self.definitions.get(&instance).copied().unwrap_or(0), id)
-    }
-
-    fn former_in(&self, definition: i64, id: &str) -> String {
-        match self.targets.get(&definition) {
-            Some(former) => Work::mapped(id, &former.ids),
-            None => id.to_owned(),
-        }
+        let migrated = self.migrated.get(&self.origin(instance));
+        let ids = migrated.and_then(|it| it.targets.get(&it.definition));
+        ids.map_or_else(|| id.to_owned(), |ids| ids.of(id))
     }
 }

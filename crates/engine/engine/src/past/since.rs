@@ -1,7 +1,7 @@
 //! What a rewind takes back: the work of an instance since its point.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use prost::Message;
 use skep_protocol::values::{self, BpmnElementType, BpmnEventType, PathKeys};
@@ -68,7 +68,7 @@ pub struct Work {
     /// The number of listed messages that came before it.
     #[prost(uint64, tag = "3")]
     pub messages: u64,
-    /// Its process instance, or 0.
+    /// The key of its process instance at the point, or 0.
     #[prost(int64, tag = "4")]
     pub process_instance_key: i64,
 }
@@ -125,16 +125,6 @@ impl Work {
         id.split_at(id.find('/').unwrap_or(id.len()))
     }
 
-    /// The id of work after a mapping of element ids.
-    pub(crate) fn mapped(id: &str, mapping: &BTreeMap<String, String>) -> String {
-        let (element_id, suffix) = Work::split(id);
-        match (mapping.get(id), mapping.get(element_id)) {
-            (Some(target), _) => target.clone(),
-            (None, Some(target)) => format!("{target}{suffix}"),
-            (None, None) => id.to_owned(),
-        }
-    }
-
     /// The same work in a list that begins with further messages.
     pub(crate) fn after(mut self, messages: usize) -> Work {
         self.messages = self.messages.saturating_add(messages as u64);
@@ -145,15 +135,12 @@ impl Work {
 impl Since {
     /// Notes a record of the instance. Returns whether that changes anything.
     pub fn observe(&mut self, record: &Record) -> bool {
-        if self.renames.observe(record) {
-            return true;
-        }
         let messages = self.messages.len() as u64;
         if let Some(element_id) = Work::ended_by(record) {
             let instance = record.value.instance_keys().map_or(0, |keys| keys.0.0);
-            self.work.push(Work {
+            self.add_work(Work {
                 key: record.key.0,
-                element_id: self.renames.former_id(instance, &element_id),
+                element_id: element_id.into_owned(),
                 messages,
                 process_instance_key: instance,
             });
@@ -174,7 +161,12 @@ impl Since {
                 }
                 return true;
             }
+            (_, RecordValue::ProcessInstanceMigration(migration)) => {
+                self.renames.migrate(migration);
+                return true;
+            }
             (_, RecordValue::ProcessInstanceRewind(rewind)) => {
+                self.renames.rewind(rewind);
                 unite(&mut self.marked, &rewind.abandoned);
                 unite(&mut self.marked, &rewind.replaced);
                 // What is about to be repeated must not count twice for the next message.
@@ -203,6 +195,15 @@ impl Since {
         true
     }
 
+    fn add_work(&mut self, work: Work) {
+        let instance = work.process_instance_key;
+        self.work.push(Work {
+            element_id: self.renames.former_id(instance, &work.element_id),
+            process_instance_key: self.renames.origin(instance),
+            ..work
+        });
+    }
+
     fn add_message(&mut self, mut message: values::ProcessMessageSubscription) {
         message.element_id = self
             .renames
@@ -213,11 +214,8 @@ impl Since {
     /// Adds work that may overlap with this one.
     pub(crate) fn absorb(&mut self, other: Since) {
         let known: BTreeSet<i64> = self.work.iter().map(|it| it.key).collect();
-        for mut work in other.work.into_iter().filter(|it| !known.contains(&it.key)) {
-            work.element_id = self
-                .renames
-                .former_id(work.process_instance_key, &work.element_id);
-            self.work.push(work.after(self.messages.len()));
+        for work in other.work.into_iter().filter(|it| !known.contains(&it.key)) {
+            self.add_work(work.after(self.messages.len()));
         }
         for message in other.messages {
             self.add_message(message);

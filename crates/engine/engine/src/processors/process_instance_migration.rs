@@ -197,7 +197,7 @@ fn migrate(
     migration: &Migration,
     instances: &[ElementInstance],
 ) -> Result<()> {
-    deliveries::turns::migrate(p, command.key, &migration.target, &migration.mapping)?;
+    deliveries::turns::migrate(p, command.key, &migration.mapping)?;
     for instance in instances {
         migrate_instance(p, migration, instance)?;
     }

@@ -7,7 +7,10 @@ use prost::Message;
 use skep_protocol::{Command, Key};
 use skep_state::{KeyReader, Read, StateError, TableKey, Txn, Visit};
 
-use super::{decode, delete, entries_with_prefix, keys_with_prefix, prefix, put, scan, scan_range};
+use super::{
+    decode, delete, entries_with_prefix, keys_with_prefix, prefix, put, read, scan, scan_range,
+};
+use crate::past::FormerIds;
 
 /// Work that is still to be repeated: (element id, rank of the first message after it).
 const WORK: u32 = 0;
@@ -17,6 +20,8 @@ const WAITS: u32 = 1;
 const HELD: u32 = 2;
 /// Commands that complete a scope, and wait for its messages: (element instance).
 const POSTPONED: u32 = 3;
+/// The ids that a migrated instance has in the entries above: (process instance).
+const FORMER_IDS: u32 = 4;
 
 /// How often work is to be repeated.
 #[derive(Message)]
@@ -114,13 +119,6 @@ pub(crate) fn remove_wait(txn: &mut dyn Txn, owner: Key, id: &str, element: Key)
     delete(txn, &wait(owner, id, element));
 }
 
-/// The element id and element instance of all waits.
-pub(crate) fn all_waits(state: &dyn Read, owner: Key) -> Result<Vec<(String, Key)>, StateError> {
-    let name = |reader: &mut KeyReader<'_>| (rest(reader).text(), Key(reader.i64()));
-    let found = entries_with_prefix::<_, ()>(state, &of_kind(owner, WAITS), name)?;
-    Ok(found.into_iter().map(|(wait, ())| wait).collect())
-}
-
 /// The first wait whose element id is greater than `after`.
 pub(crate) fn next_wait(
     state: &dyn Read,
@@ -183,4 +181,16 @@ pub(crate) fn postponed(state: &dyn Read, owner: Key) -> Result<Vec<(Key, Vec<u8
 
 pub(crate) fn remove_postponed(txn: &mut dyn Txn, owner: Key, scope: Key) {
     delete(txn, &of_kind(owner, POSTPONED).i64(scope.0));
+}
+
+pub(crate) fn former_ids(
+    state: &dyn Read,
+    owner: Key,
+    instance: Key,
+) -> Result<Option<FormerIds>, StateError> {
+    read(state, &of_kind(owner, FORMER_IDS).i64(instance.0))
+}
+
+pub(crate) fn set_former_ids(txn: &mut dyn Txn, owner: Key, instance: Key, ids: &FormerIds) {
+    put(txn, &of_kind(owner, FORMER_IDS).i64(instance.0), ids);
 }

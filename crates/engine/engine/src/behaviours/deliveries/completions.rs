@@ -6,7 +6,7 @@
 
 use skep_protocol::{Command, Feature, Key};
 
-use super::{Pending, expect, first_after, precede_once, reject_as_postponed, turns};
+use super::{Pending, expect, precede_once, reject_as_postponed, turns};
 use crate::behaviours::lifecycle;
 use crate::instances::ElementInstance;
 use crate::past::Work;
@@ -47,7 +47,7 @@ pub(crate) fn is_postponed(p: &Processing, scope: &ElementInstance) -> Result<bo
 
 /// Whether a message must arrive first. Delivers the oldest, unless it waits for a task.
 fn has_older_message(p: &mut Processing, owner: Key, scope: Key, id: &str) -> Result<bool> {
-    let end = first_after(p, owner, id)?;
+    let end = turns::first_after(p, owner, scope, id)?;
     for (key, subscription) in subscriptions::of(p.txn, scope)? {
         if subscription.state != subscriptions::CLOSING {
             expect(p, key, &subscription)?;

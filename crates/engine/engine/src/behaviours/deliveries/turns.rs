@@ -4,20 +4,21 @@
 //! path, it therefore arrives at the same place. Work that the instance does not reach again holds
 //! nothing back.
 //!
-//! **Invariant**: while no instance has turns, only those with an inbox read anything here.
+//! **Invariants**
+//! - While no instance has turns, only those with an inbox read anything here.
+//! - Work keeps the id under which it was restored. A migrated instance translates its own ids.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use skep_bpmn::model::Process;
 use skep_protocol::{
-    Command, ConditionalSubscriptionIntent, Intent, JobIntent, Key, Record, RecordType,
+    Command, ConditionalSubscriptionIntent, Feature, Intent, JobIntent, Key, Record, RecordType,
     RecordValue, SignalSubscriptionIntent, TimerIntent, UserTaskIntent,
 };
 
 use super::inbox_of;
 use crate::behaviours::banned::process_instance_of;
-use crate::past::Work;
+use crate::past::{FormerIds, PastInstance, Work};
 use crate::processing::{Processing, Result};
 use crate::tables::{
     conditional_subscriptions, continuations, signal_subscriptions, timers, turns,
@@ -31,10 +32,11 @@ pub(super) struct Progress {
     changed: BTreeSet<Key>,
 }
 
-/// Stores the work that precedes any of so many messages.
-pub(crate) fn begin(p: &mut Processing, owner: Key, work: &[Work], messages: usize) {
+/// Stores the work that precedes any message in the inbox of a past instance.
+pub(crate) fn begin(p: &mut Processing, past: &PastInstance) {
+    let (owner, messages) = (past.key(), past.inbox.len() as u64);
     let mut counts: BTreeMap<(&str, u64), u64> = BTreeMap::new();
-    for one in work.iter().filter(|it| it.messages < messages as u64) {
+    for one in past.work.iter().filter(|it| it.messages < messages) {
         *counts
             .entry((&one.element_id, one.messages + 1))
             .or_default() += 1;
@@ -43,36 +45,51 @@ pub(crate) fn begin(p: &mut Processing, owner: Key, work: &[Work], messages: usi
         turns::set_work(p.txn, owner, id, (rank, count));
         p.remembered.any_turns = Some(true);
     }
+    for element in past.elements.iter().filter(|_| messages > 0) {
+        if let Some(ids) = &element.former_ids {
+            set_former_ids(p, owner, Key(element.key), ids);
+        }
+    }
 }
 
-/// Gives the work of migrated elements the ids of their targets. It also keeps an id that the
-/// target does not use, since a caller or a called instance may have an element with that id.
+/// Notes the mapping of element ids with which a process instance is about to be migrated.
 pub(crate) fn migrate(
     p: &mut Processing,
     instance: Key,
-    target: &Process,
     mapping: &BTreeMap<String, String>,
 ) -> Result<()> {
-    let Some(owner) = inbox_of(p, instance)? else {
-        return Ok(());
-    };
-    let mapped = |id: String| Work::mapped(&id, mapping);
-    let mut counts: BTreeMap<(String, u64), u64> = BTreeMap::new();
-    for (id, rank, count) in turns::all_work(p.txn, owner)? {
-        turns::set_work(p.txn, owner, &id, (rank, 0));
-        let new = mapped(id.clone());
-        if new != id && target.element_by_id(Work::split(&id).0).is_none() {
-            *counts.entry((id, rank)).or_default() += count;
-        }
-        *counts.entry((new, rank)).or_default() += count;
-    }
-    for ((id, rank), count) in counts {
-        turns::set_work(p.txn, owner, &id, (rank, count));
-    }
-    for (id, element) in turns::all_waits(p.txn, owner)? {
-        turns::add_wait(p.txn, owner, &mapped(id), element);
+    if p.supports(Feature::Rewinds)
+        && let Some(owner) = inbox_of(p, instance)?
+    {
+        catch_up(p)?;
+        let ids = former_ids(p, owner, instance)?.after(mapping.iter());
+        set_former_ids(p, owner, instance, &ids);
     }
     Ok(())
+}
+
+fn set_former_ids(p: &mut Processing, owner: Key, instance: Key, ids: &FormerIds) {
+    turns::set_former_ids(p.txn, owner, instance, ids);
+    p.remembered.any_turns = Some(true);
+}
+
+fn former_ids(p: &Processing, owner: Key, instance: Key) -> Result<FormerIds> {
+    Ok(turns::former_ids(p.txn, owner, instance)?.unwrap_or_default())
+}
+
+/// Those of the process instance that contains an element instance.
+fn former_ids_at(p: &mut Processing, owner: Key, element: Key) -> Result<FormerIds> {
+    match p.instance(element)? {
+        Some(it) => former_ids(p, owner, it.process_instance_key),
+        None => Ok(FormerIds::default()),
+    }
+}
+
+/// The rank of the first message that the next work with this id in an element instance had preceded.
+pub(super) fn first_after(p: &mut Processing, owner: Key, element: Key, id: &str) -> Result<u64> {
+    catch_up(p)?;
+    let id = former_ids_at(p, owner, element)?.of(id);
+    Ok(turns::next_work(p.txn, owner, &id)?.map_or(u64::MAX, |(rank, _)| rank))
 }
 
 fn is_any(p: &mut Processing) -> Result<bool> {
@@ -103,7 +120,7 @@ pub(super) fn observe(p: &mut Processing) -> Result<BTreeSet<Key>> {
 }
 
 /// Notes the work that has begun and ended in the new records.
-pub(super) fn catch_up(p: &mut Processing) -> Result<()> {
+fn catch_up(p: &mut Processing) -> Result<()> {
     note(p, Work::ended_by)
 }
 
@@ -129,14 +146,19 @@ fn note(p: &mut Processing, ended_by: fn(&Record) -> Option<Cow<'_, str>>) -> Re
         };
         p.deliveries.progress.changed.insert(owner);
         let record = &p.outcome.records[index];
-        if let Some((id, element)) = begun_by(record)
-            && turns::next_work(p.txn, owner, id)?.is_some()
-        {
-            turns::add_wait(p.txn, owner, id, element);
-        } else if let Some(id) = ended_by(record)
-            && let Some((rank, count)) = turns::next_work(p.txn, owner, &id)?
-        {
-            turns::set_work(p.txn, owner, &id, (rank, count - 1));
+        if let Some((id, element)) = begun_by(record) {
+            let id = id.to_owned();
+            let id = former_ids_at(p, owner, element)?.of(&id);
+            if turns::next_work(p.txn, owner, &id)?.is_some() {
+                turns::add_wait(p.txn, owner, &id, element);
+            }
+        } else if let Some(id) = ended_by(record) {
+            // The element instance may be gone.
+            let instance = record.value.instance_keys().map_or(Key::NONE, |it| it.0);
+            let id = former_ids(p, owner, instance)?.of(&id);
+            if let Some((rank, count)) = turns::next_work(p.txn, owner, &id)? {
+                turns::set_work(p.txn, owner, &id, (rank, count - 1));
+            }
         }
     }
     Ok(())
@@ -168,54 +190,58 @@ fn begun_by(record: &Record) -> Option<(&str, Key)> {
 
 /// The rank from which on the messages of an inbox have to wait.
 pub(super) fn first_held(p: &mut Processing, owner: Key) -> Result<u64> {
-    first_held_by(p, owner, |_, _, _| Ok(true))
+    first_held_by(p, owner, Wait::Event)
 }
 
 /// The same if only jobs and user tasks count.
 pub(super) fn first_held_by_tasks(p: &mut Processing, owner: Key) -> Result<u64> {
-    first_held_by(p, owner, has_task)
+    first_held_by(p, owner, Wait::Task)
 }
 
-fn first_held_by(
-    p: &mut Processing,
-    owner: Key,
-    counts: fn(&mut Processing, Key, &str) -> Result<bool>,
-) -> Result<u64> {
+/// What an element instance waits for, from the least to the most certain to end.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Wait {
+    Event,
+    Task,
+}
+
+fn first_held_by(p: &mut Processing, owner: Key, least: Wait) -> Result<u64> {
     if has_steps(p, owner)? {
         return Ok(0);
     }
     let (mut first, mut passed) = (u64::MAX, None::<String>);
     while let Some((id, element)) = turns::next_wait(p.txn, owner, passed.as_deref())? {
-        match turns::next_work(p.txn, owner, &id)? {
-            Some((rank, _)) if waits(p, element, &id)? => {
-                if counts(p, element, &id)? {
-                    first = first.min(rank);
-                }
-                passed = Some(id);
+        if let Some((rank, _)) = turns::next_work(p.txn, owner, &id)?
+            && let Some(wait) = wait_of(p, owner, element, &id)?
+        {
+            if wait >= least {
+                first = first.min(rank);
             }
-            _ => turns::remove_wait(p.txn, owner, &id, element),
+            passed = Some(id);
+        } else {
+            turns::remove_wait(p.txn, owner, &id, element);
         }
     }
     Ok(first)
 }
 
-/// Whether an element instance still waits for work of the element `id`.
-fn waits(p: &mut Processing, element: Key, id: &str) -> Result<bool> {
-    if has_task(p, element, id)? {
-        return Ok(true);
+/// How an element instance still waits for the work with this id, if it does.
+fn wait_of(p: &mut Processing, owner: Key, element: Key, id: &str) -> Result<Option<Wait>> {
+    let Some(instance) = p.instance(element)? else {
+        return Ok(None);
+    };
+    let ids = former_ids(p, owner, instance.process_instance_key)?;
+    let has_task = instance.job_key.is_some() || instance.user_task_key.is_some();
+    if has_task && ids.of(&instance.element().id) == id {
+        return Ok(Some(Wait::Task));
     }
     let timers = timers::of_owner(p.txn, element)?;
     let signals = signal_subscriptions::of(p.txn, element)?;
     let conditions = conditional_subscriptions::of(p.txn, element)?;
-    Ok(timers.iter().any(|(_, it)| it.target_element_id == id)
-        || signals.iter().any(|(_, it)| it.catch_event_id == id)
-        || conditions.iter().any(|(_, it)| it.catch_event_id == id))
-}
-
-fn has_task(p: &mut Processing, element: Key, id: &str) -> Result<bool> {
-    Ok(p.instance(element)?.is_some_and(|it| {
-        (it.job_key.is_some() || it.user_task_key.is_some()) && *it.element().id == *id
-    }))
+    let mut events = (timers.iter().map(|(_, it)| &*it.target_element_id))
+        .chain(signals.iter().map(|(_, it)| &*it.catch_event_id))
+        .chain(conditions.iter().map(|(_, it)| &*it.catch_event_id));
+    Ok(events.any(|it| ids.of(it) == id).then_some(Wait::Event))
 }
 
 /// Whether steps are left. Until they are evaluated, it is not known what the instance waits for.

@@ -134,7 +134,7 @@ fn fill_inbox(p: &mut Processing, past: &mut PastInstance) {
         inboxes::add(p.txn, owner, message, rank);
     }
     if is_ranked {
-        deliveries::turns::begin(p, owner, &past.work, past.inbox.len());
+        deliveries::turns::begin(p, past);
     }
     for element in &mut past.elements {
         let given = Given {

@@ -1,7 +1,7 @@
 //! Restored messages wait for the same work, although migrations have changed its ids.
 
 use skep_bpmn::builder::ProcessBuilder;
-use skep_protocol::Key;
+use skep_protocol::{Key, ProcessInstanceIntent, RecordValue};
 
 use super::messages::{give, interruptible, rewound, two_jobs};
 use super::shorter_paths::with_shortcut;
@@ -190,4 +190,108 @@ fn a_refused_migration_names_the_call_activity_that_waits_for_a_message() {
     let mapping = ["side", "call", "abort"].map(|id| (id, id));
     let (_, reason) = refusal(migrate(&mut harness, instance, target, &mapping));
     assert!(reason.contains("'call' waits for messages"), "{reason}");
+}
+
+#[test]
+fn swapped_ids_of_a_caller_release_no_message_that_waits_for_a_called_instance() {
+    let (mut harness, instance, caller) = with_shared_ids();
+    let start = Point::now(&harness, instance);
+    give(&mut harness, "job first");
+    give(&mut harness, "n");
+    start.rewind(&mut harness, before_job("one"));
+    swap_jobs(&mut harness, instance, &caller, &["scope", "abort", "call"]);
+    assert_held_for_the_first_job(&mut harness);
+}
+
+fn called_with(first: &str, second: &str) -> String {
+    let called = ProcessBuilder::new("called").start();
+    let called = called.service_task(first, "first");
+    called.service_task(second, "second").end().xml()
+}
+
+/// A caller of two instances of [`called_with`], one after the other or at the same time.
+fn with_two_calls(is_sequential: bool) -> (Harness, Key) {
+    let mut harness = Harness::with(&called_with("a", "c"));
+    let caller = interruptible(|it| {
+        it.element("callActivity", "call", "")
+            .extension(r#"<zeebe:calledElement processId="called"/>"#)
+            .multi_instance(is_sequential, r#"inputCollection="=[1, 2]""#)
+    });
+    harness.deploy(&caller.xml());
+    let instance = harness.create("p", r#"{"id":"k"}"#);
+    (harness, instance)
+}
+
+/// Deploys a called process with swapped ids, and migrates so many of the newest called instances.
+fn swap_called(harness: &mut Harness, count: usize) {
+    harness.deploy(&called_with("c", "a"));
+    let target = latest(harness);
+    let begun = harness.events(ProcessInstanceIntent::ElementActivating);
+    let called = begun.iter().rev().filter(|record| {
+        matches!(&record.value, RecordValue::ProcessInstance(it) if &*it.element_id == "called")
+    });
+    for instance in Vec::from_iter(called.map(|it| it.key).take(count)) {
+        migrate(harness, instance, target, &[("a", "c"), ("c", "a")]).unwrap();
+    }
+}
+
+/// The message `n` arrives after the last of these jobs, and no earlier.
+fn assert_held_for(harness: &mut Harness, jobs: &[&str]) {
+    for job in jobs {
+        assert!(harness.active().contains(&"scope".to_owned()), "{job}");
+        give(harness, job);
+    }
+    assert_eq!(harness.active(), ["p", "z"]);
+}
+
+#[test]
+fn an_instance_that_begins_on_the_target_of_a_migration_keeps_its_ids() {
+    let (mut harness, instance) = with_two_calls(true);
+    let start = Point::now(&harness, instance);
+    swap_called(&mut harness, 1);
+    let jobs = ["job first", "job second", "job first"];
+    jobs.iter().for_each(|job| give(&mut harness, job));
+    give(&mut harness, "n");
+    start.rewind(&mut harness, before_job("one"));
+    assert_held_for(&mut harness, &jobs);
+}
+
+#[test]
+fn instances_of_one_process_are_migrated_one_by_one_while_a_message_is_held() {
+    for migrated in 1..=2 {
+        let (mut harness, instance) = with_two_calls(false);
+        let start = Point::now(&harness, instance);
+        let jobs = ["job first", "job first"];
+        jobs.iter().for_each(|job| give(&mut harness, job));
+        give(&mut harness, "n");
+        start.rewind(&mut harness, before_job("one"));
+        swap_called(&mut harness, migrated);
+        assert_held_for(&mut harness, &jobs);
+    }
+}
+
+#[test]
+fn a_point_after_a_migration_keeps_the_ids_of_held_and_of_later_messages() {
+    let (mut harness, instance, _) = rewound(&two_jobs(), &["job a", "m"]);
+    rename_jobs(&mut harness, instance);
+    let migrated = Point::now(&harness, instance);
+    for input in ["job a", "job b", "n"] {
+        give(&mut harness, input);
+    }
+    migrated.rewind(&mut harness, before_job("other"));
+    assert_held_for(&mut harness, &["job a", "job b"]);
+}
+
+#[test]
+fn the_successor_of_a_migrated_instance_has_its_ids() {
+    let (mut harness, instance) = created(&three_jobs(), r#"{"id":"k"}"#);
+    let start = Point::now(&harness, instance);
+    swap_jobs(&mut harness, instance, &three_jobs(), &["scope", "abort"]);
+    let migrated = Point::now(&harness, instance);
+    harness.cancel(instance).unwrap();
+    assert_ne!(migrated.rewind(&mut harness, before_job("one")), instance);
+    give(&mut harness, "job first");
+    give(&mut harness, "n");
+    start.rewind(&mut harness, before_job("other"));
+    assert_held_for(&mut harness, &["job first"]);
 }
