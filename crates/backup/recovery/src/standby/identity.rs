@@ -164,8 +164,14 @@ impl StandbyData {
     }
 
     /// With `is_fresh`, a state that has partition 1 saves the requests to the store.
-    async fn read_identity(&self, recorded: &Recorded, is_fresh: bool) -> Result<(), RestoreError> {
+    pub(super) async fn read_identity(
+        &self,
+        recorded: &Recorded,
+        is_fresh: bool,
+    ) -> Result<(), RestoreError> {
         let reader = &mut *self.identity.reader.lock().await;
+        // The state does not show a gap, and a promotion relies on one that it has just found.
+        let is_fresh = is_fresh && !self.identity.served.lock().is_at_gap;
         let search = Search::any(now_ms(), RetryPolicy::never());
         let mut planner = Planner::new(&*self.store, recorded.clone(), search);
         let timeline = self.identity_timeline(&planner);

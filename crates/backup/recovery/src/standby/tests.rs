@@ -10,11 +10,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use prost::Message as _;
-use skep_backup::history::{Origin, Timeline};
+use skep_backup::history::{Origin, Recorded, Timeline};
 use skep_backup::journal::Cursor;
 use skep_backup::{BackupId, Cancel, RestoreError, RetryPolicy, find_restorable};
 use skep_blob::testkit::{Fault, FaultyBlobStore, Plan};
-use skep_blob::{BlobErrorKind, BlobRef, MemoryBlobStore};
+use skep_blob::{BlobErrorKind, BlobRef, MemoryBlobStore, list_sorted};
 use skep_config::{BrokerConfig, Source};
 use skep_data_dir::{DataDirState, inspect_data_dir, partition_directory};
 use skep_engine::TimeZone;
@@ -23,7 +23,7 @@ use skep_partition::Bookkeeping;
 use skep_protocol::{CheckpointId, FEATURE_LEVEL_KEY, FENCE_KEY, Fence, Position};
 use skep_state::{KeyRange, Layer, Read, Store as _, Visit};
 use skep_store::{PartitionStore, StoreOptions};
-use skep_system::clock::SystemClock;
+use skep_system::clock::{SystemClock, now_ms};
 
 use super::commit::Commit;
 use super::*;
@@ -445,6 +445,22 @@ async fn adopted_data_has_a_cursor_only_behind_the_handover_fence() {
         data.seal(&promotion(&branch), 0).await.unwrap_err();
         site.assert_seals_like_a_restore(data, &branch).await;
     }
+}
+
+#[tokio::test]
+async fn a_look_at_a_fresh_state_hides_no_gap_from_a_promotion() {
+    let site = Site::new().await;
+    let data = site.loaded(&site.config("standby", 2), 5).await;
+    let segments = list_sorted(&*site.store, "journal", 20).await.unwrap();
+    let damaged = site.store.put(&segments[1].path, "damaged".into());
+    damaged.await.unwrap();
+    data.refresh_identity().await.unwrap();
+    assert!(data.has_other_identity());
+
+    let retry = RetryPolicy::never();
+    let recorded = Recorded::read(&*site.store, now_ms(), &retry).await;
+    data.read_identity(&recorded.unwrap(), true).await.unwrap();
+    assert!(data.has_other_identity() && data.identity_problem().is_some());
 }
 
 #[test]
