@@ -1,7 +1,5 @@
 //! Rewinds of process instances: `docs/internals/decisions/rewind.md`.
 
-use std::collections::BTreeMap;
-
 /// Where each instance of a rewind returns to. It has exactly one of a job type, an element and a
 /// time.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
@@ -93,9 +91,6 @@ pub struct ProcessInstanceRewind {
     /// The called instances that continue under new keys.
     #[prost(message, repeated, tag = "11")]
     pub called: Vec<Succession>,
-    /// The process definitions of it and of its called instances, by their keys at the point.
-    #[prost(btree_map = "int64, int64", tag = "12")]
-    pub definitions: BTreeMap<i64, i64>,
 }
 
 /// A process instance that continues an ended one.

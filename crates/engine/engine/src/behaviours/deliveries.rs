@@ -89,8 +89,12 @@ pub(crate) fn expect(p: &mut Processing, key: Key, subscription: &Subscription) 
         return Ok(());
     };
     let process = p.existing_instance(element)?.process;
+    let mappings = turns::mappings(p, owner)?;
     let is_awaited = |id: &str| {
-        let kind = process.element_by_id(id).map(|element| &element.kind);
+        let mut ids = std::iter::once(id).chain(mappings.related(id));
+        let kind = ids
+            .find_map(|id| process.element_by_id(id))
+            .map(|element| &element.kind);
         kind.is_some_and(|it| {
             !matches!(
                 it,

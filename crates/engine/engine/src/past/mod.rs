@@ -12,8 +12,8 @@
 
 mod changes;
 mod find;
+mod mappings;
 mod read;
-mod renames;
 mod since;
 
 use prost::Message;
@@ -24,9 +24,9 @@ pub use find::{
     Found, Standing, buffered_message, called_tree, definition, definitions, find, instances_of,
     is_assigned, standing, variable,
 };
+pub use mappings::Migrations;
+pub(crate) use mappings::{Mapping, Mappings, Version};
 pub use read::{PastError, Sweep, Underway};
-pub(crate) use renames::FormerIds;
-pub use renames::Renames;
 pub use since::{PastRewind, Since, Work};
 
 use crate::tables::element_instances::StoredElementInstance;
@@ -70,6 +70,9 @@ pub struct PastInstance {
     /// The work that had preceded the messages of the inbox.
     #[prost(message, repeated, tag = "10")]
     pub(crate) work: Vec<Work>,
+    /// The migrations that affect that work and those messages.
+    #[prost(message, optional, tag = "11")]
+    pub(crate) mappings: Option<Mappings>,
 }
 
 /// The identifiers that only one active instance of a process may have.
@@ -141,9 +144,6 @@ pub(crate) struct PastElement {
     /// For a process instance: whether it was suspended.
     #[prost(bool, tag = "21")]
     pub is_suspended: bool,
-    /// For a process instance: the ids under which the work of its elements is listed.
-    #[prost(message, optional, tag = "22")]
-    pub former_ids: Option<FormerIds>,
 }
 
 /// A variable, without the items of a list stored in pages.

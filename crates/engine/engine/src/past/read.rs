@@ -127,18 +127,20 @@ impl PastInstance {
         if top.flow_scope_key > 0 {
             return Ok(None);
         }
-        let (mut past, owner) = (PastInstance::default(), key);
+        let mut past = PastInstance::default();
         if top.given.is_some_and(|given| given.inbox == key.0) {
             let ranks: Vec<u64>;
             (ranks, past.inbox) = inboxes::all(state, key)?.into_iter().unzip();
-            for (element_id, rank, count) in turns::all_work(state, key)? {
+            for (turn, count) in turns::all_work(state, key)? {
                 let work = Work {
-                    element_id,
-                    messages: ranks.partition_point(|it| *it < rank) as u64,
-                    ..Work::default()
+                    key: 0,
+                    element_id: turn.id,
+                    messages: ranks.partition_point(|it| *it < turn.rank) as u64,
+                    process_definition_key: turn.definition,
                 };
                 past.work.extend(std::iter::repeat_n(work, count as usize));
             }
+            past.mappings = turns::mappings(state, key)?;
             let postponed = turns::postponed(state, key)?.into_iter();
             past.steps.extend(postponed.map(|(_, step)| step));
         }
@@ -148,7 +150,6 @@ impl PastInstance {
             let mut element = element(state, key)?;
             if element.instance.flow_scope_key < 0 {
                 suspended.add_suspended(state, key)?;
-                element.former_ids = turns::former_ids(state, owner, key)?;
             }
             let closed = suspended.closed.get(&key.0).into_iter().flatten();
             element.messages.extend(closed.cloned());
@@ -381,7 +382,6 @@ fn element(state: &dyn Read, key: Key) -> Result<PastElement, StateError> {
         started_for: started_for.map_or_else(String::new, |started| started.correlation_key),
         conditions: keyed(conditional_subscriptions::of(state, key)?),
         task_transition,
-        former_ids: None,
         is_suspended: instance.flow_scope_key < 0
             && suspensions::get(state, key)?
                 .is_some_and(|one| one.phase() == suspensions::Phase::Suspended),

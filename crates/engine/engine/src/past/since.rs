@@ -10,7 +10,7 @@ use skep_protocol::{
     RecordValue, TimerIntent, UserTaskIntent,
 };
 
-use super::renames::Renames;
+use super::mappings::Migrations;
 
 /// What makes a past instance that of a rewind.
 #[derive(Clone, PartialEq, Message)]
@@ -50,9 +50,9 @@ pub struct Since {
     /// Its work, in the order in which that has ended.
     #[prost(message, repeated, tag = "6")]
     pub work: Vec<Work>,
-    /// Work and messages are listed under the element ids at the point.
+    /// Its migrations.
     #[prost(message, required, tag = "7")]
-    pub renames: Renames,
+    pub migrations: Migrations,
 }
 
 /// A job or user task that was done, the event of a timer, a signal or a condition, or the
@@ -68,23 +68,23 @@ pub struct Work {
     /// The number of listed messages that came before it.
     #[prost(uint64, tag = "3")]
     pub messages: u64,
-    /// The key of its process instance at the point, or 0.
+    /// The process definition that has the element.
     #[prost(int64, tag = "4")]
-    pub process_instance_key: i64,
+    pub process_definition_key: i64,
 }
 
 impl Work {
-    /// The id of the work that ends with this event.
-    pub(crate) fn ended_by(record: &Record) -> Option<Cow<'_, str>> {
-        let element_id: &str = match (record.intent, &record.value) {
+    /// The process definition and the id of the work that ends with this event.
+    pub(crate) fn ended_by(record: &Record) -> Option<(i64, Cow<'_, str>)> {
+        let (definition, element_id): (i64, &str) = match (record.intent, &record.value) {
             (Intent::Job(JobIntent::Completed | JobIntent::ErrorThrown), RecordValue::Job(it)) => {
-                &it.element_id
+                (it.process_definition_key, &it.element_id)
             }
             (Intent::UserTask(UserTaskIntent::Completing), RecordValue::UserTask(it)) => {
-                &it.element_id
+                (it.process_definition_key, &it.element_id)
             }
             (Intent::Timer(TimerIntent::Triggered), RecordValue::Timer(it)) => {
-                &it.target_element_id
+                (it.process_definition_key, &it.target_element_id)
             }
             (
                 Intent::ProcessInstance(ProcessInstanceIntent::ElementCompleted),
@@ -94,15 +94,18 @@ impl Work {
                 BpmnEventType::Signal | BpmnEventType::Conditional
             ) =>
             {
-                &it.element_id
+                (it.process_definition_key, &it.element_id)
             }
             (
                 Intent::ProcessInstance(ProcessInstanceIntent::ElementCompleting),
                 RecordValue::ProcessInstance(it),
-            ) => return Work::completion(&it.element_id, it.element_type()).map(Cow::Owned),
+            ) => {
+                let id = Work::completion(&it.element_id, it.element_type())?;
+                return Some((it.process_definition_key, id.into()));
+            }
             _ => return None,
         };
-        Some(element_id.into())
+        Some((definition, element_id.into()))
     }
 
     /// The id of the completion of a scope; `None` for other elements. It has a suffix, since a
@@ -135,14 +138,16 @@ impl Work {
 impl Since {
     /// Notes a record of the instance. Returns whether that changes anything.
     pub fn observe(&mut self, record: &Record) -> bool {
+        if self.migrations.observe(record) {
+            return true;
+        }
         let messages = self.messages.len() as u64;
-        if let Some(element_id) = Work::ended_by(record) {
-            let instance = record.value.instance_keys().map_or(0, |keys| keys.0.0);
-            self.add_work(Work {
+        if let Some((process_definition_key, element_id)) = Work::ended_by(record) {
+            self.work.push(Work {
                 key: record.key.0,
                 element_id: element_id.into_owned(),
                 messages,
-                process_instance_key: instance,
+                process_definition_key,
             });
             return true;
         }
@@ -157,16 +162,11 @@ impl Since {
                         let earlier = self.work.partition_point(|it| it.messages < messages);
                         self.work.truncate(earlier);
                     }
-                    false => self.add_message(message.clone()),
+                    false => self.messages.push(message.clone()),
                 }
                 return true;
             }
-            (_, RecordValue::ProcessInstanceMigration(migration)) => {
-                self.renames.migrate(migration);
-                return true;
-            }
             (_, RecordValue::ProcessInstanceRewind(rewind)) => {
-                self.renames.rewind(rewind);
                 unite(&mut self.marked, &rewind.abandoned);
                 unite(&mut self.marked, &rewind.replaced);
                 // What is about to be repeated must not count twice for the next message.
@@ -195,31 +195,14 @@ impl Since {
         true
     }
 
-    fn add_work(&mut self, work: Work) {
-        let instance = work.process_instance_key;
-        self.work.push(Work {
-            element_id: self.renames.former_id(instance, &work.element_id),
-            process_instance_key: self.renames.origin(instance),
-            ..work
-        });
-    }
-
-    fn add_message(&mut self, mut message: values::ProcessMessageSubscription) {
-        message.element_id = self
-            .renames
-            .former_id(message.process_instance_key, &message.element_id);
-        self.messages.push(message);
-    }
-
     /// Adds work that may overlap with this one.
     pub(crate) fn absorb(&mut self, other: Since) {
         let known: BTreeSet<i64> = self.work.iter().map(|it| it.key).collect();
         for work in other.work.into_iter().filter(|it| !known.contains(&it.key)) {
-            self.add_work(work.after(self.messages.len()));
+            self.work.push(work.after(self.messages.len()));
         }
-        for message in other.messages {
-            self.add_message(message);
-        }
+        self.messages.extend(other.messages);
+        self.migrations.absorb(&other.migrations);
         self.is_incomplete |= other.is_incomplete;
         unite(&mut self.path, &other.path);
         unite(&mut self.marked, &other.marked);

@@ -32,6 +32,7 @@ use crate::behaviours::{
 };
 use crate::definitions::Definition;
 use crate::instances::ElementInstance;
+use crate::past::{Mapping, Version};
 use crate::processing::{Processing, Result};
 use crate::tables::element_instances::ElementState;
 use crate::tables::{incidents, jobs, user_tasks, variables};
@@ -144,6 +145,9 @@ fn check(
     if let Some(rejection) = checks::correlation_key(p, root, &target)? {
         return Ok(Err(rejection));
     }
+    if let Some(rejection) = checks::restored_messages(p, root, &target)? {
+        return Ok(Err(rejection));
+    }
     let mapping = match checks::mapping(root, &target, value) {
         Ok(mapping) => mapping,
         Err(rejection) => return Ok(Err(rejection)),
@@ -197,7 +201,15 @@ fn migrate(
     migration: &Migration,
     instances: &[ElementInstance],
 ) -> Result<()> {
-    deliveries::turns::migrate(p, command.key, &migration.mapping)?;
+    let version = |definition: &Definition| Version {
+        key: definition.key.0,
+        process_id: definition.id.to_string(),
+    };
+    deliveries::turns::migrate(p, command.key, || Mapping {
+        source: version(&instances[0].process),
+        target: version(&migration.target),
+        ids: migration.mapping.clone(),
+    })?;
     for instance in instances {
         migrate_instance(p, migration, instance)?;
     }

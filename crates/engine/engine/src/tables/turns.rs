@@ -10,24 +10,39 @@ use skep_state::{KeyReader, Read, StateError, TableKey, Txn, Visit};
 use super::{
     decode, delete, entries_with_prefix, keys_with_prefix, prefix, put, read, scan, scan_range,
 };
-use crate::past::FormerIds;
+use crate::past::Mappings;
 
-/// Work that is still to be repeated: (element id, rank of the first message after it).
+/// Work that is still to be repeated: (element id, rank of the first message after it, definition).
 const WORK: u32 = 0;
-/// Element instances that wait for such work: (element id, element instance).
+/// Element instances that wait for such work: (definition, element id, element instance).
 const WAITS: u32 = 1;
 /// Subscriptions whose oldest message is held: (rank, subscription, element instance).
 const HELD: u32 = 2;
 /// Commands that complete a scope, and wait for its messages: (element instance).
 const POSTPONED: u32 = 3;
-/// The ids that a migrated instance has in the entries above: (process instance).
-const FORMER_IDS: u32 = 4;
+/// The migrations that affect the work and the messages: ().
+const MAPPINGS: u32 = 4;
 
 /// How often work is to be repeated.
 #[derive(Message)]
 struct Repetitions {
     #[prost(uint64, tag = "1")]
     count: u64,
+}
+
+/// Work of an element that precedes the message with a rank.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Turn {
+    pub rank: u64,
+    pub id: String,
+    pub definition: i64,
+}
+
+/// An element instance that waits for work.
+pub(crate) struct Wait {
+    pub definition: i64,
+    pub id: String,
+    pub element: Key,
 }
 
 /// A subscription whose oldest message is held.
@@ -71,68 +86,81 @@ pub(crate) fn clear(txn: &mut dyn Txn, owner: Key) -> Result<(), StateError> {
     Ok(())
 }
 
-/// Sets how often the work of an element precedes the message with a rank.
-pub(crate) fn set_work(txn: &mut dyn Txn, owner: Key, id: &str, (rank, count): (u64, u64)) {
-    let key = of_kind(owner, WORK).text(id).u64(rank);
+/// Sets how often work is to be repeated.
+pub(crate) fn set_work(txn: &mut dyn Txn, owner: Key, turn: &Turn, count: u64) {
+    let of_rank = of_kind(owner, WORK).text(&turn.id).u64(turn.rank);
+    let key = of_rank.i64(turn.definition);
     match count {
         0 => delete(txn, &key),
         _ => put(txn, &key, &Repetitions { count }),
     }
 }
 
-/// The rank of the first message that work of an element precedes, and how often it does.
+fn turn(reader: &mut KeyReader<'_>) -> Turn {
+    Turn {
+        id: rest(reader).text(),
+        rank: reader.u64(),
+        definition: reader.i64(),
+    }
+}
+
+/// The first work with an id in any of the definitions that are meant, and its count.
 pub(crate) fn next_work(
     state: &dyn Read,
     owner: Key,
     id: &str,
-) -> Result<Option<(u64, u64)>, StateError> {
+    is_meant: impl Fn(i64) -> bool,
+) -> Result<Option<(Turn, u64)>, StateError> {
     let mut found = None;
     scan(state, &of_kind(owner, WORK).text(id), |key, value| {
-        let mut reader = KeyReader::new(key);
-        rest(&mut reader).borrowed_text();
-        found = Some((reader.u64(), decode::<Repetitions>(key, value)?.count));
+        let turn = turn(&mut KeyReader::new(key));
+        if !is_meant(turn.definition) {
+            return Ok(Visit::Next);
+        }
+        found = Some((turn, decode::<Repetitions>(key, value)?.count));
         Ok(Visit::Stop)
     })?;
     Ok(found)
 }
 
-/// The element id, rank and count of all work.
-pub(crate) fn all_work(
-    state: &dyn Read,
-    owner: Key,
-) -> Result<Vec<(String, u64, u64)>, StateError> {
-    let name = |reader: &mut KeyReader<'_>| (rest(reader).text(), reader.u64());
-    let found = entries_with_prefix::<_, Repetitions>(state, &of_kind(owner, WORK), name)?;
+/// All work with its count.
+pub(crate) fn all_work(state: &dyn Read, owner: Key) -> Result<Vec<(Turn, u64)>, StateError> {
+    let found = entries_with_prefix::<_, Repetitions>(state, &of_kind(owner, WORK), turn)?;
     let found = found.into_iter();
-    Ok(found.map(|((id, rank), it)| (id, rank, it.count)).collect())
+    Ok(found.map(|(turn, it)| (turn, it.count)).collect())
 }
 
-fn wait(owner: Key, id: &str, element: Key) -> TableKey {
-    of_kind(owner, WAITS).text(id).i64(element.0)
+fn waits_like(owner: Key, wait: &Wait) -> TableKey {
+    of_kind(owner, WAITS).i64(wait.definition).text(&wait.id)
 }
 
-pub(crate) fn add_wait(txn: &mut dyn Txn, owner: Key, id: &str, element: Key) {
-    txn.put(wait(owner, id, element).as_bytes(), Vec::new());
+pub(crate) fn add_wait(txn: &mut dyn Txn, owner: Key, wait: &Wait) {
+    let key = waits_like(owner, wait).i64(wait.element.0);
+    txn.put(key.as_bytes(), Vec::new());
 }
 
-pub(crate) fn remove_wait(txn: &mut dyn Txn, owner: Key, id: &str, element: Key) {
-    delete(txn, &wait(owner, id, element));
+pub(crate) fn remove_wait(txn: &mut dyn Txn, owner: Key, wait: &Wait) {
+    delete(txn, &waits_like(owner, wait).i64(wait.element.0));
 }
 
-/// The first wait whose element id is greater than `after`.
+/// The first wait that follows all those for the same work as `after`.
 pub(crate) fn next_wait(
     state: &dyn Read,
     owner: Key,
-    after: Option<&str>,
-) -> Result<Option<(String, Key)>, StateError> {
+    after: Option<&Wait>,
+) -> Result<Option<Wait>, StateError> {
     let (all, mut found) = (of_kind(owner, WAITS), None);
     let from = match after {
-        Some(id) => of_kind(owner, WAITS).text(id).end(),
+        Some(wait) => waits_like(owner, wait).end(),
         None => all.as_bytes().into(),
     };
     scan_range(state, &from, &all.end(), |key, _| {
         let mut reader = KeyReader::new(key);
-        found = Some((rest(&mut reader).text(), Key(reader.i64())));
+        found = Some(Wait {
+            definition: rest(&mut reader).i64(),
+            id: reader.text(),
+            element: Key(reader.i64()),
+        });
         Ok(Visit::Stop)
     })?;
     Ok(found)
@@ -183,14 +211,10 @@ pub(crate) fn remove_postponed(txn: &mut dyn Txn, owner: Key, scope: Key) {
     delete(txn, &of_kind(owner, POSTPONED).i64(scope.0));
 }
 
-pub(crate) fn former_ids(
-    state: &dyn Read,
-    owner: Key,
-    instance: Key,
-) -> Result<Option<FormerIds>, StateError> {
-    read(state, &of_kind(owner, FORMER_IDS).i64(instance.0))
+pub(crate) fn mappings(state: &dyn Read, owner: Key) -> Result<Option<Mappings>, StateError> {
+    read(state, &of_kind(owner, MAPPINGS))
 }
 
-pub(crate) fn set_former_ids(txn: &mut dyn Txn, owner: Key, instance: Key, ids: &FormerIds) {
-    put(txn, &of_kind(owner, FORMER_IDS).i64(instance.0), ids);
+pub(crate) fn set_mappings(txn: &mut dyn Txn, owner: Key, mappings: &Mappings) {
+    put(txn, &of_kind(owner, MAPPINGS), mappings);
 }

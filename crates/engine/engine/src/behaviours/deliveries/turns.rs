@@ -4,9 +4,7 @@
 //! path, it therefore arrives at the same place. Work that the instance does not reach again holds
 //! nothing back.
 //!
-//! **Invariants**
-//! - While no instance has turns, only those with an inbox read anything here.
-//! - Work keeps the id under which it was restored. A migrated instance translates its own ids.
+//! **Invariant**: while no instance has turns, only those with an inbox read anything here.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,8 +16,9 @@ use skep_protocol::{
 
 use super::inbox_of;
 use crate::behaviours::banned::process_instance_of;
-use crate::past::{FormerIds, PastInstance, Work};
+use crate::past::{Mapping, Mappings, PastInstance, Work};
 use crate::processing::{Processing, Result};
+use crate::tables::turns::{Turn, Wait};
 use crate::tables::{
     conditional_subscriptions, continuations, signal_subscriptions, timers, turns,
 };
@@ -35,61 +34,61 @@ pub(super) struct Progress {
 /// Stores the work that precedes any message in the inbox of a past instance.
 pub(crate) fn begin(p: &mut Processing, past: &PastInstance) {
     let (owner, messages) = (past.key(), past.inbox.len() as u64);
-    let mut counts: BTreeMap<(&str, u64), u64> = BTreeMap::new();
-    for one in past.work.iter().filter(|it| it.messages < messages) {
-        *counts
-            .entry((&one.element_id, one.messages + 1))
-            .or_default() += 1;
+    let mut counts: BTreeMap<Turn, u64> = BTreeMap::new();
+    for work in past.work.iter().filter(|it| it.messages < messages) {
+        let turn = Turn {
+            rank: work.messages + 1,
+            id: work.element_id.clone(),
+            definition: work.process_definition_key,
+        };
+        *counts.entry(turn).or_default() += 1;
     }
-    for ((id, rank), count) in counts {
-        turns::set_work(p.txn, owner, id, (rank, count));
-        p.remembered.any_turns = Some(true);
+    for (turn, count) in counts {
+        turns::set_work(p.txn, owner, &turn, count);
     }
-    for element in past.elements.iter().filter(|_| messages > 0) {
-        if let Some(ids) = &element.former_ids {
-            set_former_ids(p, owner, Key(element.key), ids);
-        }
+    if let Some(mappings) = past.mappings.as_ref().filter(|_| messages > 0) {
+        turns::set_mappings(p.txn, owner, mappings);
     }
+    p.remembered.any_turns = None;
 }
 
-/// Notes the mapping of element ids with which a process instance is about to be migrated.
+/// Notes the mapping with which a process instance is about to be migrated.
 pub(crate) fn migrate(
     p: &mut Processing,
     instance: Key,
-    mapping: &BTreeMap<String, String>,
+    mapping: impl FnOnce() -> Mapping,
 ) -> Result<()> {
     if p.supports(Feature::Rewinds)
         && let Some(owner) = inbox_of(p, instance)?
     {
-        catch_up(p)?;
-        let ids = former_ids(p, owner, instance)?.after(mapping.iter());
-        set_former_ids(p, owner, instance, &ids);
+        let mut mappings = mappings(p, owner)?;
+        mappings.add(mapping());
+        turns::set_mappings(p.txn, owner, &mappings);
+        p.remembered.any_turns = Some(true);
     }
     Ok(())
 }
 
-fn set_former_ids(p: &mut Processing, owner: Key, instance: Key, ids: &FormerIds) {
-    turns::set_former_ids(p.txn, owner, instance, ids);
-    p.remembered.any_turns = Some(true);
+pub(super) fn mappings(p: &Processing, owner: Key) -> Result<Mappings> {
+    Ok(turns::mappings(p.txn, owner)?.unwrap_or_default())
 }
 
-fn former_ids(p: &Processing, owner: Key, instance: Key) -> Result<FormerIds> {
-    Ok(turns::former_ids(p.txn, owner, instance)?.unwrap_or_default())
-}
-
-/// Those of the process instance that contains an element instance.
-fn former_ids_at(p: &mut Processing, owner: Key, element: Key) -> Result<FormerIds> {
-    match p.instance(element)? {
-        Some(it) => former_ids(p, owner, it.process_instance_key),
-        None => Ok(FormerIds::default()),
+/// The first work of an element that is still to be repeated, in whatever definition it was done.
+fn next_work(p: &Processing, owner: Key, definition: i64, id: &str) -> Result<Option<(Turn, u64)>> {
+    let synonyms = mappings(p, owner)?.synonyms(definition, id);
+    let mut found = Vec::new();
+    for one in BTreeSet::from_iter(synonyms.values()) {
+        let is_meant = |other| synonyms.get(&other).map_or(id, String::as_str) == one;
+        found.extend(turns::next_work(p.txn, owner, one, is_meant)?);
     }
+    Ok(found.into_iter().min())
 }
 
 /// The rank of the first message that the next work with this id in an element instance had preceded.
 pub(super) fn first_after(p: &mut Processing, owner: Key, element: Key, id: &str) -> Result<u64> {
     catch_up(p)?;
-    let id = former_ids_at(p, owner, element)?.of(id);
-    Ok(turns::next_work(p.txn, owner, &id)?.map_or(u64::MAX, |(rank, _)| rank))
+    let definition = p.existing_instance(element)?.process.key.0;
+    Ok(next_work(p, owner, definition, id)?.map_or(u64::MAX, |(turn, _)| turn.rank))
 }
 
 fn is_any(p: &mut Processing) -> Result<bool> {
@@ -130,7 +129,9 @@ pub(crate) fn note_restored(p: &mut Processing) -> Result<()> {
     note(p, |_| None)
 }
 
-fn note(p: &mut Processing, ended_by: fn(&Record) -> Option<Cow<'_, str>>) -> Result<()> {
+type EndedBy = fn(&Record) -> Option<(i64, Cow<'_, str>)>;
+
+fn note(p: &mut Processing, ended_by: EndedBy) -> Result<()> {
     let end = p.outcome.records.len();
     let first = std::mem::replace(&mut p.deliveries.progress.records, end);
     if !is_any(p)? {
@@ -147,41 +148,44 @@ fn note(p: &mut Processing, ended_by: fn(&Record) -> Option<Cow<'_, str>>) -> Re
         p.deliveries.progress.changed.insert(owner);
         let record = &p.outcome.records[index];
         if let Some((id, element)) = begun_by(record) {
-            let id = id.to_owned();
-            let id = former_ids_at(p, owner, element)?.of(&id);
-            if turns::next_work(p.txn, owner, &id)?.is_some() {
-                turns::add_wait(p.txn, owner, &id, element);
+            let wait = Wait {
+                id: id.to_owned(),
+                definition: p.existing_instance(element)?.process.key.0,
+                element,
+            };
+            if next_work(p, owner, wait.definition, &wait.id)?.is_some() {
+                turns::add_wait(p.txn, owner, &wait);
             }
-        } else if let Some(id) = ended_by(record) {
-            // The element instance may be gone.
-            let instance = record.value.instance_keys().map_or(Key::NONE, |it| it.0);
-            let id = former_ids(p, owner, instance)?.of(&id);
-            if let Some((rank, count)) = turns::next_work(p.txn, owner, &id)? {
-                turns::set_work(p.txn, owner, &id, (rank, count - 1));
-            }
+        } else if let Some((definition, id)) = ended_by(record)
+            && let Some((turn, count)) = next_work(p, owner, definition, &id)?
+        {
+            turns::set_work(p.txn, owner, &turn, count - 1);
         }
     }
     Ok(())
 }
 
-/// The element whose work begins with this event, and the element instance that waits for it.
+/// The element whose work begins or is migrated with this event, and the element instance that waits
+/// for it.
 fn begun_by(record: &Record) -> Option<(&str, Key)> {
+    use {ConditionalSubscriptionIntent as Condition, SignalSubscriptionIntent as Signal};
     match (record.intent, &record.value) {
-        (Intent::Job(JobIntent::Created), RecordValue::Job(it)) => {
+        (Intent::Job(JobIntent::Created | JobIntent::Migrated), RecordValue::Job(it)) => {
             Some((&it.element_id, Key(it.element_instance_key)))
         }
-        (Intent::UserTask(UserTaskIntent::Creating), RecordValue::UserTask(it)) => {
-            Some((&it.element_id, Key(it.element_instance_key)))
-        }
-        (Intent::Timer(TimerIntent::Created), RecordValue::Timer(it)) => {
+        (
+            Intent::UserTask(UserTaskIntent::Creating | UserTaskIntent::Migrated),
+            RecordValue::UserTask(it),
+        ) => Some((&it.element_id, Key(it.element_instance_key))),
+        (Intent::Timer(TimerIntent::Created | TimerIntent::Migrated), RecordValue::Timer(it)) => {
             Some((&it.target_element_id, Key(it.element_instance_key)))
         }
         (
-            Intent::SignalSubscription(SignalSubscriptionIntent::Created),
+            Intent::SignalSubscription(Signal::Created | Signal::Migrated),
             RecordValue::SignalSubscription(it),
         ) => Some((&it.catch_event_id, Key(it.catch_event_instance_key))),
         (
-            Intent::ConditionalSubscription(ConditionalSubscriptionIntent::Created),
+            Intent::ConditionalSubscription(Condition::Created | Condition::Migrated),
             RecordValue::ConditionalSubscription(it),
         ) => Some((&it.catch_event_id, Key(it.element_instance_key))),
         _ => None,
@@ -190,58 +194,58 @@ fn begun_by(record: &Record) -> Option<(&str, Key)> {
 
 /// The rank from which on the messages of an inbox have to wait.
 pub(super) fn first_held(p: &mut Processing, owner: Key) -> Result<u64> {
-    first_held_by(p, owner, Wait::Event)
+    first_held_by(p, owner, |_, _, _| Ok(true))
 }
 
 /// The same if only jobs and user tasks count.
 pub(super) fn first_held_by_tasks(p: &mut Processing, owner: Key) -> Result<u64> {
-    first_held_by(p, owner, Wait::Task)
+    first_held_by(p, owner, has_task)
 }
 
-/// What an element instance waits for, from the least to the most certain to end.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Wait {
-    Event,
-    Task,
-}
-
-fn first_held_by(p: &mut Processing, owner: Key, least: Wait) -> Result<u64> {
+fn first_held_by(
+    p: &mut Processing,
+    owner: Key,
+    counts: fn(&mut Processing, Key, &str) -> Result<bool>,
+) -> Result<u64> {
     if has_steps(p, owner)? {
         return Ok(0);
     }
-    let (mut first, mut passed) = (u64::MAX, None::<String>);
-    while let Some((id, element)) = turns::next_wait(p.txn, owner, passed.as_deref())? {
-        if let Some((rank, _)) = turns::next_work(p.txn, owner, &id)?
-            && let Some(wait) = wait_of(p, owner, element, &id)?
-        {
-            if wait >= least {
-                first = first.min(rank);
+    let (mut first, mut passed) = (u64::MAX, None);
+    while let Some(wait) = turns::next_wait(p.txn, owner, passed.as_ref())? {
+        match next_work(p, owner, wait.definition, &wait.id)? {
+            Some((turn, _)) if waits(p, &wait)? => {
+                if counts(p, wait.element, &wait.id)? {
+                    first = first.min(turn.rank);
+                }
+                passed = Some(wait);
             }
-            passed = Some(id);
-        } else {
-            turns::remove_wait(p.txn, owner, &id, element);
+            _ => turns::remove_wait(p.txn, owner, &wait),
         }
     }
     Ok(first)
 }
 
-/// How an element instance still waits for the work with this id, if it does.
-fn wait_of(p: &mut Processing, owner: Key, element: Key, id: &str) -> Result<Option<Wait>> {
-    let Some(instance) = p.instance(element)? else {
-        return Ok(None);
-    };
-    let ids = former_ids(p, owner, instance.process_instance_key)?;
-    let has_task = instance.job_key.is_some() || instance.user_task_key.is_some();
-    if has_task && ids.of(&instance.element().id) == id {
-        return Ok(Some(Wait::Task));
+/// Whether the element instance still waits for that work.
+fn waits(p: &mut Processing, wait: &Wait) -> Result<bool> {
+    let (element, id) = (wait.element, wait.id.as_str());
+    if p.instance(element)?.map(|it| it.process.key.0) != Some(wait.definition) {
+        return Ok(false);
+    }
+    if has_task(p, element, id)? {
+        return Ok(true);
     }
     let timers = timers::of_owner(p.txn, element)?;
     let signals = signal_subscriptions::of(p.txn, element)?;
     let conditions = conditional_subscriptions::of(p.txn, element)?;
-    let mut events = (timers.iter().map(|(_, it)| &*it.target_element_id))
-        .chain(signals.iter().map(|(_, it)| &*it.catch_event_id))
-        .chain(conditions.iter().map(|(_, it)| &*it.catch_event_id));
-    Ok(events.any(|it| ids.of(it) == id).then_some(Wait::Event))
+    Ok(timers.iter().any(|(_, it)| it.target_element_id == id)
+        || signals.iter().any(|(_, it)| it.catch_event_id == id)
+        || conditions.iter().any(|(_, it)| it.catch_event_id == id))
+}
+
+fn has_task(p: &mut Processing, element: Key, id: &str) -> Result<bool> {
+    Ok(p.instance(element)?.is_some_and(|it| {
+        (it.job_key.is_some() || it.user_task_key.is_some()) && *it.element().id == *id
+    }))
 }
 
 /// Whether steps are left. Until they are evaluated, it is not known what the instance waits for.

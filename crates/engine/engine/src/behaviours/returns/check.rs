@@ -150,13 +150,18 @@ fn obstacle_to_rewind(
     }
     if last != past.key() && !rewind.since.successors.contains(&last.0) {
         return Ok(invalid(&format!(
-            "it continues as process instance '{last}', whose work is not known. Try again, or rewind that instance"
+            "it continues as process instance '{last}', whose work is not known. Try again, or rewind that instance to a point after its beginning"
         )));
     }
     if rewind.since.is_incomplete {
         return Ok(invalid(
             "it has done too much since it was selected. Suspend it, and try again",
         ));
+    }
+    if let Some(process) = process_that_keeps_messages(past) {
+        return Ok(invalid(&format!(
+            "it has consumed messages after a migration to process '{process}', and they cannot be delivered to another process. Choose a point after that migration, or add --without-messages (withoutMessages)"
+        )));
     }
     for key in past.process_instances().chain([last]) {
         if erasures::is_erased(p.txn, key)? {
@@ -180,6 +185,14 @@ fn obstacle_to_rewind(
         true => invalid("it is being cancelled. Try again when it has ended"),
         false => None,
     })
+}
+
+/// A message is correlated once for each process, so the former one could also get the buffered copy.
+fn process_that_keeps_messages(past: &PastInstance) -> Option<String> {
+    let mappings = past.later_mappings().into_iter();
+    let moves = mappings.filter(|it| it.source.process_id != it.target.process_id);
+    let mut targets = moves.map(|it| it.target.process_id);
+    targets.find(|target| past.inbox.iter().any(|it| it.bpmn_process_id == *target))
 }
 
 fn is_being_cancelled(p: &Processing, root: Key) -> Result<bool> {

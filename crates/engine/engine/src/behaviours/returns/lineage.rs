@@ -89,13 +89,7 @@ impl Lineage {
 
     /// The event for a past instance that still has its former keys.
     pub fn event(&self, past: &PastInstance, present: &Present) -> ProcessInstanceRewind {
-        let instances = past
-            .elements
-            .iter()
-            .filter(|it| it.instance.flow_scope_key < 0);
-        let definitions = instances.map(|it| (it.key, it.instance.process_definition_key));
         let event = ProcessInstanceRewind {
-            definitions: definitions.collect(),
             key_at_point: past.key().0,
             former_key: if self.is_running { 0 } else { self.last.0 },
             ..ProcessInstanceRewind::default()

@@ -102,17 +102,13 @@ pub(crate) fn add_to(p: &Processing, operation: Key, past: &mut PastInstance) ->
         past.work.clear();
     } else {
         let earlier = past.inbox.len();
-        let migrated = past.elements.iter();
-        let migrated = migrated.filter_map(|it| Some((it.key, it.former_ids.as_ref()?)));
-        let migrated = BTreeMap::from_iter(migrated);
-        for mut work in work {
-            if let Some(ids) = migrated.get(&work.process_instance_key) {
-                work.element_id = ids.of(&work.element_id);
-            }
-            past.work.push(work.after(earlier));
-        }
+        past.work
+            .extend(work.into_iter().map(|it| it.after(earlier)));
         // The inbox stores a message once, however often it is added.
         past.inbox.append(&mut consumed);
+    }
+    for mapping in past.later_mappings() {
+        past.mappings.get_or_insert_default().add(mapping);
     }
     Ok(())
 }

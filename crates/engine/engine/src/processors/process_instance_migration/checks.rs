@@ -7,12 +7,12 @@ use skep_protocol::values::BpmnElementType;
 use skep_protocol::{Rejection, values};
 
 use super::{Checked, Migration, catch_events, joins, starts};
-use crate::behaviours::deliveries::completions;
+use crate::behaviours::deliveries::{self, completions};
 use crate::definitions::Definition;
 use crate::instances::{ElementInstance, element_type, event_type};
 use crate::processing::{Processing, Result};
 use crate::tables::agents::Agents;
-use crate::tables::{event_triggers, message_start_events};
+use crate::tables::{event_triggers, inboxes, message_start_events};
 
 /// The problem of an element instance: the text after [`lead`] and "but".
 pub(super) type Possible = std::result::Result<(), String>;
@@ -48,6 +48,26 @@ pub(super) fn correlation_key(
         lead(root),
         target.key
     ))))
+}
+
+/// Restored messages belong to a process, like the correlations that they repeat.
+pub(super) fn restored_messages(
+    p: &mut Processing,
+    root: &ElementInstance,
+    target: &Definition,
+) -> Result<Option<Rejection>> {
+    let id = &*root.process.id;
+    let Some(owner) = deliveries::inbox_of(p, root.key)?.filter(|_| id != &*target.id) else {
+        return Ok(None);
+    };
+    let mut left = inboxes::all(p.txn, owner)?.into_iter();
+    Ok(left.find(|(_, it)| it.bpmn_process_id == id).map(|(_, message)| {
+        Rejection::invalid_state(format!(
+            "{} but the message '{}' is still to be delivered again to process '{id}'. Try again when it has arrived, or choose a version of that process.",
+            lead(root),
+            message.message_name
+        ))
+    }))
 }
 
 /// The mapping, if its elements exist and each source element occurs once.

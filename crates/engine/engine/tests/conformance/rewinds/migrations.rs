@@ -1,7 +1,7 @@
 //! Restored messages wait for the same work, although migrations have changed its ids.
 
 use skep_bpmn::builder::ProcessBuilder;
-use skep_protocol::{Key, ProcessInstanceIntent, RecordValue};
+use skep_protocol::{Key, ProcessInstanceIntent, RecordValue, ResponseResult};
 
 use super::messages::{give, interruptible, rewound, two_jobs};
 use super::shorter_paths::with_shortcut;
@@ -238,7 +238,11 @@ fn swap_called(harness: &mut Harness, count: usize) {
 /// The message `n` arrives after the last of these jobs, and no earlier.
 fn assert_held_for(harness: &mut Harness, jobs: &[&str]) {
     for job in jobs {
-        assert!(harness.active().contains(&"scope".to_owned()), "{job}");
+        assert!(
+            harness.active().contains(&"scope".to_owned()),
+            "{job}: {:?}",
+            harness.active()
+        );
         give(harness, job);
     }
     assert_eq!(harness.active(), ["p", "z"]);
@@ -294,4 +298,54 @@ fn the_successor_of_a_migrated_instance_has_its_ids() {
     give(&mut harness, "n");
     start.rewind(&mut harness, before_job("other"));
     assert_held_for(&mut harness, &["job first"]);
+}
+
+#[test]
+fn an_instance_that_is_called_anew_repeats_the_work_of_a_migrated_one() {
+    let mut harness = Harness::with(&called_with("a", "c"));
+    let caller = interruptible(|it| {
+        it.service_task("before", "before")
+            .element("callActivity", "call", "")
+            .extension(r#"<zeebe:calledElement processId="called"/>"#)
+    });
+    harness.deploy(&caller.xml());
+    let instance = harness.create("p", r#"{"id":"k"}"#);
+    let start = Point::now(&harness, instance);
+    give(&mut harness, "job before");
+    swap_called(&mut harness, 1);
+    give(&mut harness, "job first");
+    give(&mut harness, "n");
+    start.rewind(&mut harness, before_job("one"));
+    assert_held_for(&mut harness, &["job before", "job first"]);
+}
+
+fn move_to_another_process(harness: &mut Harness, instance: Key) -> ResponseResult {
+    harness.deploy(&two_jobs().xml().replace("\"p\"", "\"q\""));
+    let target = latest(harness);
+    let mapping = ["scope", "abort", "a"].map(|id| (id, id));
+    migrate(harness, instance, target, &mapping)
+}
+
+#[test]
+fn messages_of_another_process_are_dropped_only_on_request() {
+    let (mut harness, instance) = created(&two_jobs(), r#"{"id":"k"}"#);
+    let start = Point::now(&harness, instance);
+    move_to_another_process(&mut harness, instance).unwrap();
+    give(&mut harness, "job a");
+    give(&mut harness, "m");
+    let command = start.select(&mut harness, before_job("a"));
+    let (_, reason) = refusal(harness.ask(command));
+    assert!(reason.contains("a migration to process 'q'"), "{reason}");
+
+    let mut without_messages = before_job("a");
+    without_messages.drops_messages = true;
+    start.rewind(&mut harness, without_messages);
+    assert_eq!(harness.active(), ["p", "scope", "a"]);
+}
+
+#[test]
+fn an_instance_stays_in_its_process_while_messages_are_held() {
+    let (mut harness, instance, _) = rewound(&two_jobs(), &["job a", "m"]);
+    let (_, reason) = refusal(move_to_another_process(&mut harness, instance));
+    assert!(reason.contains("message 'm' is still to be"), "{reason}");
 }
