@@ -121,7 +121,8 @@ impl<'a> Selection<'a> {
 
     /// An element that was active at the point of an earlier rewind has begun on the present path.
     fn elements(&self) -> Condition {
-        Condition::is("elementId", &*self.rewind.point.element_id)
+        let has_id = |field| Condition::is(field, &*self.rewind.point.element_id);
+        Condition::Any(vec![has_id("elementId"), has_id("firstElementId")])
             .and(from("startDate", self.rewind.after))
             .and(!Condition::is("rewindState", "ABANDONED"))
             .and(related(
@@ -180,13 +181,12 @@ impl<'a> Selection<'a> {
             groups(ask(Question::Count(count)))
         };
         let (own, by) = (of_items(items), &[INSTANCE, ROOT]);
+        let mut elements = Vec::new();
         let (causes, failures) = match self.rewind.point.job_type.as_str() {
             "" => {
-                let elements = own.and(self.elements());
-                (
-                    earliest(Entity::ElementInstance, elements, by, "startDate").await?,
-                    Vec::new(),
-                )
+                let (entity, rows) = (Entity::ElementInstance, own.and(self.elements()));
+                elements = earliest(entity, rows.clone(), by, "elementInstanceKey").await?;
+                (earliest(entity, rows, by, "startDate").await?, Vec::new())
             }
             _ => {
                 let jobs = own.and(self.reported_jobs());
@@ -201,18 +201,15 @@ impl<'a> Selection<'a> {
             }
         };
         let number = |group: &Group, field: usize| group.values[field].number().unwrap_or_default();
-        let failures = BTreeMap::from_iter(
-            failures
-                .iter()
-                .map(|it| (number(it, 0), it.highest.number())),
-        );
+        let by_instance = |groups: &[Group]| {
+            let lowest = |it: &Group| Some((number(it, 0), it.highest.number()?));
+            BTreeMap::from_iter(groups.iter().filter_map(lowest))
+        };
+        let (failures, elements) = (by_instance(&failures), by_instance(&elements));
         let mut first: BTreeMap<i64, (i64, i64)> = BTreeMap::new();
         for group in &causes {
             let instance = number(group, 0);
-            let times = [
-                group.highest.number(),
-                failures.get(&instance).copied().flatten(),
-            ];
+            let times = [group.highest.number(), failures.get(&instance).copied()];
             for time in times.into_iter().flatten() {
                 let known = first.entry(number(group, 1)).or_insert((time, instance));
                 *known = (time, instance).min(*known);
@@ -221,6 +218,7 @@ impl<'a> Selection<'a> {
         items.retain(|item| first.contains_key(&item.item_key));
         for item in items {
             (item.cause_time, item.cause_instance_key) = first[&item.item_key];
+            item.cause_element_key = elements.get(&item.cause_instance_key).copied().unwrap_or(0);
         }
         Ok(())
     }

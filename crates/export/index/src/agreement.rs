@@ -105,7 +105,7 @@ fn goes_on(state: &Json) -> bool {
 fn without_history(entity: Entity, mut row: Json) -> Json {
     let unknown: &[&str] = match entity {
         Entity::ProcessInstance => &["startDate", "suspendedDate", "retryItem"],
-        Entity::ElementInstance => &["startDate", "retryItem"],
+        Entity::ElementInstance => &["startDate", "retryItem", "firstElementId"],
         Entity::Variable => &["setAt"],
         Entity::Incident => &["creationTime"],
         Entity::MessageSubscription => &["messageSubscriptionState", "lastUpdatedDate"],

@@ -220,6 +220,12 @@ fn migrated(fold: &mut Fold, value: &values::ProcessInstance) -> Result<()> {
     let definition = fold.definition(value.process_definition_key)?;
     let key = fold.key();
     if let Some(mut row) = fold.rows.get(Entity::ElementInstance, key)? {
+        let former = row.text(Element::ElementId);
+        if let Some(former) = former.filter(|former| *former != *value.element_id)
+            && row.text(Element::FirstElementId).is_none()
+        {
+            row.set_text(Element::FirstElementId, &former);
+        }
         row.set(Element::DefinitionKey, value.process_definition_key)
             .set(Element::Type, element_type(value.element_type()))
             .set_text(Element::DefinitionId, &value.bpmn_process_id)

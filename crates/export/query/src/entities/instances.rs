@@ -52,6 +52,7 @@ entity! {
         IncidentKey = Field::key("incidentKey").or_null().by(Key).sorted(),
         TenantId = Field::text("tenantId").by(Text).sorted(),
         RewindState = Field::choice("rewindState", REWIND_STATE).or_null().by(Choice),
+        FirstElementId = Field::text("firstElementId").or_null().by(Text).hidden(),
         ScopeKey = Field::key("elementInstanceScopeKey").or_null().by(Key).hidden(),
         OpenIncidents = Field::number("openIncidents").or_null().hidden(),
         RetryItem = Field::number("retryItem").or_null().hidden(),

@@ -598,3 +598,28 @@ fn a_new_message_follows_a_held_one_and_an_unused_one_is_audited() {
         (entries.count() == 12).then_some(()).ok_or(told)
     });
 }
+
+#[test]
+fn an_element_that_a_migration_has_renamed_is_found_by_either_id() {
+    let (place, port, _broker) = begin(0);
+    let deploy = |id: &str| {
+        let process = ProcessBuilder::new("order").start();
+        let process = process.service_task(id, "pay").service_task("ship", "ship");
+        std::fs::write(place.directory.path().join("order.bpmn"), process.xml()).unwrap();
+        place.skep(&["deploy", "order.bpmn"]);
+    };
+    deploy("pay");
+    let order = json!({"processDefinitionId": "order"});
+    let started = post(port, "process-instances", &order);
+    let instance = started["processInstanceKey"].as_str().unwrap();
+    deploy("collect");
+    let job = jobs(port, ("pay", "faulty"), 1).remove(0);
+    let migration = ["--to-version=2", "--map=pay=collect"];
+    place.skep(&[&["instances", "migrate", instance], &migration[..]].concat());
+    assert_eq!(complete(port, &job, &json!({})), 204);
+    for id in ["collect", "pay"] {
+        let rewind = ["instances", "rewind", "order", "--before-element", id];
+        let told = place.skep(&[&rewind[..], &["--dry-run"]].concat());
+        assert_has(&told, &["1 instance can be rewound", "repeated: 1 pay"]);
+    }
+}
