@@ -1,25 +1,37 @@
 //! Refuses what the cluster's feature level does not allow. The implementation of
-//! [`Brokers`](crate::Brokers) checks every command and dry run before it sends it; handlers check
-//! nothing.
+//! [`Brokers`](crate::Brokers) checks every command and dry run before it sends it. A handler checks
+//! only what needs no such command.
 
-use skep_protocol::{Command, FeatureLevel};
+use skep_protocol::{Command, Feature, FeatureLevel};
 
 use crate::brokers::BrokerError;
 
-/// Checks that every broker of a cluster at level `current` understands a command.
-pub fn check_command(current: FeatureLevel, command: &Command) -> Result<(), BrokerError> {
-    match command.required_feature() {
-        Some(feature) if !current.supports(feature) => Err(BrokerError::FeatureLevel {
-            feature: format!(
-                "This {} {} command",
-                command.intent.value_type().name(),
-                command.intent.name()
-            ),
+/// Checks that a cluster at level `current` has a feature. `what` begins the error's text.
+pub fn check(current: FeatureLevel, feature: Feature, what: &str) -> Result<(), BrokerError> {
+    match current.supports(feature) {
+        true => Ok(()),
+        false => Err(BrokerError::FeatureLevel {
+            feature: what.to_owned(),
             required: feature.level(),
             current,
         }),
-        _ => Ok(()),
     }
+}
+
+/// Checks that every broker of a cluster at level `current` understands a command.
+pub fn check_command(current: FeatureLevel, command: &Command) -> Result<(), BrokerError> {
+    let Some(feature) = command
+        .required_feature()
+        .filter(|it| !current.supports(*it))
+    else {
+        return Ok(());
+    };
+    let (value_type, intent) = (command.intent.value_type().name(), command.intent.name());
+    check(
+        current,
+        feature,
+        &format!("This {value_type} {intent} command"),
+    )
 }
 
 #[cfg(test)]

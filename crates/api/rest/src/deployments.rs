@@ -5,11 +5,12 @@
 
 use std::collections::HashMap;
 
+use skep_dispatch::feature_gate;
 use skep_gateway::commands::dry_runs;
 use skep_protocol::access::{Permission, ResourceType};
 use skep_protocol::preview::{DeployedKind, DeployedVersion, Preview};
 use skep_protocol::routing::DEPLOYMENT_PARTITION;
-use skep_protocol::{Command, ResourceDeletionIntent, ResourceIntent, Tenant, values};
+use skep_protocol::{Command, Feature, ResourceDeletionIntent, ResourceIntent, Tenant, values};
 use skep_query::{Condition, Entity, Test};
 
 use crate::asked::{Asked, Json};
@@ -127,6 +128,9 @@ async fn deployed_before(asked: &Asked, deployment_key: i64) -> Result<Preview, 
         ..Default::default()
     };
     let (brokers, terms) = (&*asked.gateway.brokers, asked.terms());
+    let what = "Listing or undoing deployments";
+    feature_gate::check(brokers.feature_level(), Feature::Rollbacks, what)
+        .map_err(skep_gateway::failure::Failure::from)?;
     let query = terms.sign(Command::new(
         skep_protocol::Key::NONE,
         ResourceIntent::Fetch,

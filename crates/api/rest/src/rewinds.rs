@@ -10,9 +10,9 @@ use skep_admin::rewinds::Preview;
 use skep_admin::{CheckRewinds, GetInstanceRestoration, StartRewindPreview};
 use skep_dispatch::feature_gate;
 use skep_gateway::access::Rule;
+use skep_protocol::Feature;
 use skep_protocol::access::{Permission, ResourceType};
 use skep_protocol::values::{BatchOperationCreation, BatchOperationType, Rewind, RewindPoint};
-use skep_protocol::{BatchOperationCreationIntent, Command};
 use skep_query::{Entity, instant};
 use skep_system::clock::now_ms;
 
@@ -165,13 +165,12 @@ async fn rewind(asked: Asked, Strict(sent): Strict) -> Result<Begun, Problem> {
     );
     let (_, mut creation) = batches::prepare(&asked, items, kind, rest).await?;
     // No command is sent for a preview, so the router cannot refuse it.
-    let command = Command::new(
-        skep_protocol::Key::NONE,
-        BatchOperationCreationIntent::Create,
-        creation.clone(),
-    );
-    feature_gate::check_command(asked.gateway.brokers.feature_level(), &command)
-        .map_err(skep_gateway::failure::Failure::from)?;
+    feature_gate::check(
+        asked.gateway.brokers.feature_level(),
+        Feature::Rewinds,
+        "A rewind",
+    )
+    .map_err(skep_gateway::failure::Failure::from)?;
     if !is_wanted(&asked.query, &[DRY_RUN])? {
         call(&asked, CheckRewinds {}).await?;
         return batches::begin(&asked, creation, terms)

@@ -133,15 +133,9 @@ impl Touched {
         version: &Value,
         deployment: &Value,
     ) -> Result<(), Failure> {
-        let (mut running, mut ended, mut older) =
-            (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
-        // Times of the API have one format, so they compare as text.
-        let time = field(deployment, "deploymentTime");
+        let (mut running, mut ended) = (BTreeSet::new(), BTreeSet::new());
         let take = |page: Vec<Value>| {
             for instance in page {
-                if field(&instance, "startDate") < time {
-                    older.insert(text_of(&instance, INSTANCE));
-                }
                 match instance["endDate"].is_string() {
                     true => ended.insert(text_of(&instance, INSTANCE)),
                     false => running.insert(text_of(&instance, INSTANCE)),
@@ -154,8 +148,8 @@ impl Touched {
             .await?;
         let process = word(&format!("process:{}", text_of(version, "resourceId")));
         let selection = format!("{process} version:{}{}", version["version"], self.tenant);
-        // Those that began before the deployment were migrated to it.
-        self.rewind_migrations(api, &older, time).await?;
+        let (all, time) = (&running | &ended, field(deployment, "deploymentTime"));
+        let migrated = self.rewind_migrations(api, &all, time).await?;
         if !running.is_empty() {
             let tagged = version["tagReplacementVersion"].as_i64();
             if let Some(other) = tagged.or(version["replacementVersion"].as_i64()) {
@@ -178,7 +172,7 @@ impl Touched {
                 ));
             }
         }
-        if ended.iter().any(|key| !older.contains(key)) {
+        if !ended.is_subset(&migrated) {
             self.warnings.push(format!(
                 "Instances that have ended on {} stay as they are. To repeat their work, rewind them with --before-element, and then migrate them",
                 name(version)
@@ -190,16 +184,21 @@ impl Touched {
     }
 
     /// Adds the commands that return instances to just before their first migration since a time.
-    /// Those that were migrated within the same second share one.
+    /// Those that were migrated within the same second share one. Returns the migrated instances.
     async fn rewind_migrations(
         &mut self,
         api: &Api,
         instances: &BTreeSet<String>,
         since: Option<&str>,
-    ) -> Result<(), Failure> {
+    ) -> Result<BTreeSet<String>, Failure> {
         let mut first = BTreeMap::<String, Timestamp>::new();
         for keys in Vec::from_iter(instances).chunks(KEYS) {
-            let filter = json!({"operationType": "MIGRATE", "result": "SUCCESS", INSTANCE: {"$in": keys}, "timestamp": {"$gte": since}});
+            let mut filter =
+                json!({"operationType": "MIGRATE", "result": "SUCCESS", INSTANCE: {"$in": keys}});
+            // If the audit log has lost the deployment, all that it has is later.
+            if since.is_some() {
+                filter["timestamp"] = json!({"$gte": since});
+            }
             let take = |page: Vec<Value>| {
                 for entry in page {
                     if let Ok(time) = text_of(&entry, "timestamp").parse() {
@@ -219,7 +218,7 @@ impl Touched {
             let (to, tenant) = (group[0].0 - Duration::from_millis(1), &self.tenant);
             (self.commands).push(format!("skep instances rewind {keys} --to {to}{tenant}"));
         }
-        Ok(())
+        Ok(first.iter().map(|it| it.1.to_owned()).collect())
     }
 
     async fn decision(

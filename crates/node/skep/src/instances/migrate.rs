@@ -96,6 +96,14 @@ async fn migrate_one(
 ) -> Result<Result<Bytes, Refusal>, Failure> {
     let path = format!("/process-instances/{key}/migration");
     let preview = (api.command(Method::POST, &format!("{path}?dryRun=true"), plan)).await?;
+    // A gateway ignores the fields that it does not know.
+    let knows_renewals = |preview: &Bytes| {
+        serde_json::from_slice(preview).is_ok_and(|it: Value| it["waitsOutdated"].is_array())
+    };
+    if plan["renew"] == true && preview.as_ref().is_ok_and(|it| !knows_renewals(it)) {
+        let text = "--renew requires feature level 6, but this gateway is of an earlier release. Finish the upgrade first";
+        return Err(Failure::new(Code::Refused, text));
+    }
     Ok(match preview {
         Ok(preview) if is_dry_run => accepted(&preview).map(|()| preview),
         Ok(preview) => (api.command(Method::POST, &path, plan).await?).map(|_| preview),

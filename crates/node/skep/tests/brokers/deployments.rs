@@ -148,6 +148,42 @@ fn a_migration_names_what_it_keeps_and_a_batch_renews_it() {
 }
 
 #[test]
+fn an_undo_rewinds_an_instance_that_began_later_and_was_migrated() {
+    let mut place = Place::without_store(1);
+    let port = place.serve_rest();
+    let _broker = place.start();
+    spoil(&place, port);
+    let first = json!({"processDefinitionId": "claim", "processDefinitionVersion": 1});
+    let started = post(port, "process-instances", &first);
+    let instance = started["processInstanceKey"].as_str().unwrap();
+    await_jobs(port, "pay", 1);
+    place.skep(&["instances", "migrate", instance, "--to-version=2"]);
+    let key = json_of(&place, "deployments")[0]["deploymentKey"].take();
+    eventually(|| {
+        let told = place.skep(&["deployments", "undo", key.as_str().unwrap(), "--dry-run"]);
+        let rewind = format!("skep instances rewind {instance} --to ");
+        told.contains(&rewind).then_some(()).ok_or(told)
+    });
+}
+
+#[test]
+fn a_cluster_at_level_5_names_the_level_that_a_repair_needs() {
+    let mut place = Place::new(1);
+    place.set("ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL", "5");
+    let port = place.serve_rest();
+    let _broker = place.start();
+    spoil(&place, port);
+    for (line, subject) in [
+        ("deployments", "Listing or undoing deployments"),
+        ("instances rewind claim --before-job pya --yes", "A rewind"),
+    ] {
+        let (_, told) = place.fails(&Vec::from_iter(line.split(' ')));
+        let expected = format!("{subject} requires feature level 6");
+        assert!(told.contains(&expected), "{told}");
+    }
+}
+
+#[test]
 fn an_undo_prefers_the_version_with_the_same_tag() {
     let mut place = Place::without_store(1);
     let port = place.serve_rest();
