@@ -121,8 +121,7 @@ impl<'a> Selection<'a> {
 
     /// An element that was active at the point of an earlier rewind has begun on the present path.
     fn elements(&self) -> Condition {
-        let has_id = |field| Condition::is(field, &*self.rewind.point.element_id);
-        Condition::Any(vec![has_id("elementId"), has_id("firstElementId")])
+        Condition::is("elementId", &*self.rewind.point.element_id)
             .and(from("startDate", self.rewind.after))
             .and(!Condition::is("rewindState", "ABANDONED"))
             .and(related(
@@ -181,12 +180,13 @@ impl<'a> Selection<'a> {
             groups(ask(Question::Count(count)))
         };
         let (own, by) = (of_items(items), &[INSTANCE, ROOT]);
-        let mut elements = Vec::new();
         let (causes, failures) = match self.rewind.point.job_type.as_str() {
             "" => {
-                let (entity, rows) = (Entity::ElementInstance, own.and(self.elements()));
-                elements = earliest(entity, rows.clone(), by, "elementInstanceKey").await?;
-                (earliest(entity, rows, by, "startDate").await?, Vec::new())
+                let elements = own.and(self.elements());
+                (
+                    earliest(Entity::ElementInstance, elements, by, "startDate").await?,
+                    Vec::new(),
+                )
             }
             _ => {
                 let jobs = own.and(self.reported_jobs());
@@ -201,15 +201,18 @@ impl<'a> Selection<'a> {
             }
         };
         let number = |group: &Group, field: usize| group.values[field].number().unwrap_or_default();
-        let by_instance = |groups: &[Group]| {
-            let lowest = |it: &Group| Some((number(it, 0), it.highest.number()?));
-            BTreeMap::from_iter(groups.iter().filter_map(lowest))
-        };
-        let (failures, elements) = (by_instance(&failures), by_instance(&elements));
+        let failures = BTreeMap::from_iter(
+            failures
+                .iter()
+                .map(|it| (number(it, 0), it.highest.number())),
+        );
         let mut first: BTreeMap<i64, (i64, i64)> = BTreeMap::new();
         for group in &causes {
             let instance = number(group, 0);
-            let times = [group.highest.number(), failures.get(&instance).copied()];
+            let times = [
+                group.highest.number(),
+                failures.get(&instance).copied().flatten(),
+            ];
             for time in times.into_iter().flatten() {
                 let known = first.entry(number(group, 1)).or_insert((time, instance));
                 *known = (time, instance).min(*known);
@@ -218,7 +221,6 @@ impl<'a> Selection<'a> {
         items.retain(|item| first.contains_key(&item.item_key));
         for item in items {
             (item.cause_time, item.cause_instance_key) = first[&item.item_key];
-            item.cause_element_key = elements.get(&item.cause_instance_key).copied().unwrap_or(0);
         }
         Ok(())
     }

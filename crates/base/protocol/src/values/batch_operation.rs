@@ -204,9 +204,6 @@ pub struct BatchOperationItem {
     /// For a rewind to an element: the process instance that has activated it.
     #[prost(int64, tag = "9")]
     pub cause_instance_key: i64,
-    /// Its first instance of that element, which may have had another id before a migration.
-    #[prost(int64, tag = "10")]
-    pub cause_element_key: i64,
 }
 
 /// How an item of a batch operation has ended.

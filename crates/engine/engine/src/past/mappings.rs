@@ -84,9 +84,25 @@ impl Mappings {
                 found.extend(other.filter(|other| found.iter().all(|it| it.0 != other.0)));
             }
             next += 1;
+            if next == found.len() {
+                found.extend(self.newest_namesake(&found));
+            }
         }
         let found = found.into_iter();
         found.map(|(key, id)| (key, id + suffix)).collect()
+    }
+
+    /// The newest further definition in which one of these ids is mapped. A later version probably
+    /// has its ids from there.
+    fn newest_namesake(&self, found: &[(i64, String)]) -> Option<(i64, String)> {
+        let mapped = self.all.iter().flat_map(|it| {
+            let pairs = it.ids.iter();
+            pairs.flat_map(|(source, target)| [(it.source.key, source), (it.target.key, target)])
+        });
+        let namesakes = mapped.filter(|(key, id)| {
+            found.iter().all(|it| it.0 != *key) && found.iter().any(|it| it.1 == **id)
+        });
+        namesakes.max().map(|(key, id)| (key, id.clone()))
     }
 
     /// An element id, and all that it is mapped to or from in any definition.

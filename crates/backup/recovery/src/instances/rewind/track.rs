@@ -63,7 +63,7 @@ impl Track {
                 Intent::ProcessInstance(ProcessInstanceIntent::ElementActivating),
                 RecordValue::ProcessInstance(it),
             ) => {
-                (*it.element_id == point.element_id || record.key.0 == item.cause_element_key)
+                *it.element_id == point.element_id
                     && it.process_instance_key == item.cause_instance_key
                     && it.flow_scope_key > 0
             }

@@ -302,21 +302,26 @@ fn the_successor_of_a_migrated_instance_has_its_ids() {
 
 #[test]
 fn an_instance_that_is_called_anew_repeats_the_work_of_a_migrated_one() {
-    let mut harness = Harness::with(&called_with("a", "c"));
     let caller = interruptible(|it| {
         it.service_task("before", "before")
             .element("callActivity", "call", "")
             .extension(r#"<zeebe:calledElement processId="called"/>"#)
     });
-    harness.deploy(&caller.xml());
-    let instance = harness.create("p", r#"{"id":"k"}"#);
-    let start = Point::now(&harness, instance);
-    give(&mut harness, "job before");
-    swap_called(&mut harness, 1);
-    give(&mut harness, "job first");
-    give(&mut harness, "n");
-    start.rewind(&mut harness, before_job("one"));
-    assert_held_for(&mut harness, &["job before", "job first"]);
+    for has_later_version in [false, true] {
+        let mut harness = Harness::with(&called_with("a", "c"));
+        harness.deploy(&caller.xml());
+        let instance = harness.create("p", r#"{"id":"k"}"#);
+        let start = Point::now(&harness, instance);
+        give(&mut harness, "job before");
+        give(&mut harness, "job first");
+        swap_called(&mut harness, 1);
+        give(&mut harness, "n");
+        if has_later_version {
+            harness.deploy(&called_with("c", "a").replace("second", "other"));
+        }
+        start.rewind(&mut harness, before_job("one"));
+        assert_held_for(&mut harness, &["job before", "job first"]);
+    }
 }
 
 fn move_to_another_process(harness: &mut Harness, instance: Key) -> ResponseResult {
