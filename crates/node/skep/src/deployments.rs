@@ -1,5 +1,6 @@
 //! `skep deployments`.
 
+mod migrated;
 mod touched;
 
 use clap::{Args, Subcommand};
@@ -16,6 +17,8 @@ use crate::rest::pager::{LimitArguments, Rows};
 use crate::rest::view::{ShownArguments, View, short, show};
 use crate::rest::{Api, field, text_of};
 use crate::text::line;
+
+const INSTANCE: &str = "processInstanceKey";
 
 const UNDO_HELP: &str = "\
 Example:

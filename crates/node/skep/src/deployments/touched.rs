@@ -9,14 +9,14 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use skep_protocol::Tenant;
 
-use super::{name, versions};
+use super::migrated::Migrated;
+use super::{INSTANCE, name, versions};
 use crate::failure::Failure;
 use crate::rest::{Api, KEYS, field, text_of};
 use crate::text::{argument, counted, line};
 
 /// How many keys of a group are printed; `--json` has all.
 const NAMED_KEYS: usize = 5;
-const INSTANCE: &str = "processInstanceKey";
 
 /// What a deployment has touched, as far as the caller may see it.
 #[derive(Default, Serialize)]
@@ -38,7 +38,7 @@ pub struct Touched {
 #[serde(rename_all = "camelCase")]
 struct Group {
     resource_key: String,
-    /// `RUNNING`, `ENDED`, `EVALUATED` or `TASK`.
+    /// `RUNNING`, `ENDED`, `LEFT`, `EVALUATED` or `TASK`.
     relation: &'static str,
     process_instance_keys: BTreeSet<String>,
     #[serde(skip)]
@@ -148,8 +148,9 @@ impl Touched {
             .await?;
         let process = word(&format!("process:{}", text_of(version, "resourceId")));
         let selection = format!("{process} version:{}{}", version["version"], self.tenant);
-        let (all, time) = (&running | &ended, field(deployment, "deploymentTime"));
-        let migrated = self.rewind_migrations(api, &all, time).await?;
+        let on_it = &running | &ended;
+        let migrated = Migrated::find(api, version, deployment, &on_it).await?;
+        self.rewind_to(&migrated.arrivals);
         if !running.is_empty() {
             let tagged = version["tagReplacementVersion"].as_i64();
             if let Some(other) = tagged.or(version["replacementVersion"].as_i64()) {
@@ -172,45 +173,32 @@ impl Touched {
                 ));
             }
         }
-        if !ended.is_subset(&migrated) {
+        if ended.iter().any(|key| !migrated.arrivals.contains_key(key)) {
             self.warnings.push(format!(
                 "Instances that have ended on {} stay as they are. To repeat their work, rewind them with --before-element, and then migrate them",
                 name(version)
             ));
         }
+        if !migrated
+            .left
+            .iter()
+            .all(|key| migrated.arrivals.contains_key(key))
+        {
+            self.warnings.push(format!(
+                "Instances that began on {} and were migrated keep the work that they did there",
+                name(version)
+            ));
+        }
         self.add(version, ("RUNNING", "running on"), running);
         self.add(version, ("ENDED", "that ended on"), ended);
+        self.add(version, ("LEFT", "migrated away from"), migrated.left);
         Ok(())
     }
 
-    /// Adds the commands that return instances to just before their first migration since a time.
-    /// Those that were migrated within the same second share one. Returns the migrated instances.
-    async fn rewind_migrations(
-        &mut self,
-        api: &Api,
-        instances: &BTreeSet<String>,
-        since: Option<&str>,
-    ) -> Result<BTreeSet<String>, Failure> {
-        let mut first = BTreeMap::<String, Timestamp>::new();
-        for keys in Vec::from_iter(instances).chunks(KEYS) {
-            let mut filter =
-                json!({"operationType": "MIGRATE", "result": "SUCCESS", INSTANCE: {"$in": keys}});
-            // If the audit log has lost the deployment, all that it has is later.
-            if since.is_some() {
-                filter["timestamp"] = json!({"$gte": since});
-            }
-            let take = |page: Vec<Value>| {
-                for entry in page {
-                    if let Ok(time) = text_of(&entry, "timestamp").parse() {
-                        let known = first.entry(text_of(&entry, INSTANCE)).or_insert(time);
-                        *known = time.min(*known);
-                    }
-                }
-                true
-            };
-            api.each_page("/audit-logs/search", &filter, take).await?;
-        }
-        let mut first = Vec::from_iter(first.iter().map(|(key, time)| (*time, key.as_str())));
+    /// Adds the commands that return instances to just before these times. Those within the same
+    /// second share one.
+    fn rewind_to(&mut self, times: &BTreeMap<String, Timestamp>) {
+        let mut first = Vec::from_iter(times.iter().map(|(key, time)| (*time, key.as_str())));
         first.sort_unstable();
         let seconds = first.chunk_by(|a, b| a.0.as_second() == b.0.as_second());
         for group in seconds.flat_map(|it| it.chunks(KEYS)) {
@@ -218,7 +206,6 @@ impl Touched {
             let (to, tenant) = (group[0].0 - Duration::from_millis(1), &self.tenant);
             (self.commands).push(format!("skep instances rewind {keys} --to {to}{tenant}"));
         }
-        Ok(first.iter().map(|it| it.1.to_owned()).collect())
     }
 
     async fn decision(

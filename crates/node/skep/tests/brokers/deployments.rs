@@ -167,6 +167,43 @@ fn an_undo_rewinds_an_instance_that_began_later_and_was_migrated() {
 }
 
 #[test]
+fn an_undo_names_the_instances_that_were_migrated_away() {
+    let mut place = Place::without_store(1);
+    let port = place.serve_rest();
+    let _broker = place.start();
+    let deploy = |job_type: &str| {
+        let process = ProcessBuilder::new("claim").start();
+        let process = process.service_task("check", "check");
+        let xml = process.service_task("settle", job_type).xml();
+        std::fs::write(place.directory.path().join("claim.bpmn"), xml).unwrap();
+        place.skep(&["deploy", "claim.bpmn"]);
+        start(port)["processInstanceKey"]
+            .as_str()
+            .unwrap()
+            .to_owned()
+    };
+    let (visitor, native) = (deploy("pay"), deploy("pya"));
+    await_jobs(port, "check", 2);
+    place.skep(&["instances", "migrate", &visitor, "--to-version=2"]);
+    place.skep(&["work", "check", "--max", "2"]);
+    await_jobs(port, "pya", 2);
+    let both = ["instances", "migrate", &visitor, &native];
+    place.skep(&[&both[..], &["--to-version=1", "--yes"]].concat());
+    let key = json_of(&place, "deployments")[0]["deploymentKey"].take();
+    eventually(|| {
+        let told = place.skep(&["deployments", "undo", key.as_str().unwrap(), "--dry-run"]);
+        let parts = [
+            "2 instances migrated away from process claim version 2",
+            "keep the work that they did there",
+            &format!("skep instances rewind {visitor} --to "),
+        ];
+        let is_right = parts.iter().all(|part| told.contains(part))
+            && told.matches("instances rewind").count() == 1;
+        is_right.then_some(()).ok_or(told)
+    });
+}
+
+#[test]
 fn a_cluster_at_level_5_names_the_level_that_a_repair_needs() {
     let mut place = Place::new(1);
     place.set("ZEEBE_BROKER_CLUSTER_MAXFEATURELEVEL", "5");
