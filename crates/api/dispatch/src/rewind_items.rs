@@ -12,6 +12,8 @@ use crate::dependents::Unknown;
 
 const INSTANCE: &str = "processInstanceKey";
 const ROOT: &str = "rootProcessInstanceKey";
+/// The id under which an element instance was activated, if a migration has changed it.
+const FIRST_ID: &str = "firstElementId";
 
 /// The times at which the index shows that an instance has changed.
 pub const CHANGES: [(Entity, &str); 5] = [
@@ -114,14 +116,28 @@ impl<'a> Selection<'a> {
             let text = "it began after that time, and stays as it is";
             return Some((Entity::ProcessInstance, is_new.and(self.roots()), text));
         }
+        if point.job_type.is_empty() {
+            let has_id = |field| Condition::is(field, &*point.element_id);
+            let renamed = has_id("elementId").and(exists(FIRST_ID));
+            let renamed = self.of_present_path(renamed.and(!has_id(FIRST_ID)));
+            let text = "it has activated that element under another id, before a migration. To return there, give that id";
+            return Some((Entity::ElementInstance, renamed, text));
+        }
         let held = self.jobs().and(Condition::is("phase", "ACTIVATED"));
         let text = "the worker still has its job, and may complete it. Repeat the rewind when it has stopped";
         (!point.worker.is_empty()).then_some((Entity::Job, held, text))
     }
 
-    /// An element that was active at the point of an earlier rewind has begun on the present path.
+    /// The element instances that were activated under the id of the point.
     fn elements(&self) -> Condition {
-        Condition::is("elementId", &*self.rewind.point.element_id)
+        let has_id = |field| Condition::is(field, &*self.rewind.point.element_id);
+        let unchanged = has_id("elementId").and(!exists(FIRST_ID));
+        self.of_present_path(Condition::Any(vec![unchanged, has_id(FIRST_ID)]))
+    }
+
+    /// An element that was active at the point of an earlier rewind has begun on the present path.
+    fn of_present_path(&self, elements: Condition) -> Condition {
+        elements
             .and(from("startDate", self.rewind.after))
             .and(!Condition::is("rewindState", "ABANDONED"))
             .and(related(

@@ -600,7 +600,7 @@ fn a_new_message_follows_a_held_one_and_an_unused_one_is_audited() {
 }
 
 #[test]
-fn an_element_that_a_migration_has_renamed_is_found_by_either_id() {
+fn an_element_that_a_migration_has_renamed_is_found_by_its_first_id() {
     let (place, port, _broker) = begin(0);
     let deploy = |id: &str| {
         let process = ProcessBuilder::new("order").start();
@@ -617,9 +617,12 @@ fn an_element_that_a_migration_has_renamed_is_found_by_either_id() {
     let migration = ["--to-version=2", "--map=pay=collect"];
     place.skep(&[&["instances", "migrate", instance], &migration[..]].concat());
     assert_eq!(complete(port, &job, &json!({})), 204);
-    for id in ["collect", "pay"] {
-        let rewind = ["instances", "rewind", "order", "--before-element", id];
-        let told = place.skep(&[&rewind[..], &["--dry-run"]].concat());
-        assert_has(&told, &["1 instance can be rewound", "repeated: 1 pay"]);
-    }
+    let preview = |id| {
+        let rewind = ["instances", "rewind", "order", "--dry-run"];
+        place.skep(&[&rewind[..], &["--before-element", id]].concat())
+    };
+    let found = ["1 instance can be rewound", "repeated: 1 pay"];
+    assert_has(&preview("pay"), &found);
+    let named = ["under another id", "Nothing to rewind"];
+    assert_has(&preview("collect"), &named);
 }
