@@ -121,7 +121,8 @@ impl<'a> Selection<'a> {
             let renamed = has_id("elementId").and(exists(FIRST_ID));
             let renamed = self.of_present_path(renamed.and(!has_id(FIRST_ID)));
             let text = "it has activated that element under another id, before a migration. To return there, give that id";
-            return Some((Entity::ElementInstance, renamed, text));
+            let instances = related(Entity::ElementInstance, (INSTANCE, INSTANCE), renamed);
+            return Some((Entity::ProcessInstance, instances, text));
         }
         let held = self.jobs().and(Condition::is("phase", "ACTIVATED"));
         let text = "the worker still has its job, and may complete it. Repeat the rewind when it has stopped";

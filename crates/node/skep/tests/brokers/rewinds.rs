@@ -604,7 +604,9 @@ fn an_element_that_a_migration_has_renamed_is_found_by_its_first_id() {
     let (place, port, _broker) = begin(0);
     let deploy = |id: &str| {
         let process = ProcessBuilder::new("order").start();
-        let process = process.service_task(id, "pay").service_task("ship", "ship");
+        let process = process.service_task(id, "pay");
+        let process = process.multi_instance(true, r#"inputCollection="=[1]""#);
+        let process = process.service_task("ship", "ship");
         std::fs::write(place.directory.path().join("order.bpmn"), process.xml()).unwrap();
         place.skep(&["deploy", "order.bpmn"]);
     };
@@ -623,6 +625,6 @@ fn an_element_that_a_migration_has_renamed_is_found_by_its_first_id() {
     };
     let found = ["1 instance can be rewound", "repeated: 1 pay"];
     assert_has(&preview("pay"), &found);
-    let named = ["under another id", "Nothing to rewind"];
+    let named = ["1 instance: it has activated that", "Nothing to rewind"];
     assert_has(&preview("collect"), &named);
 }
